@@ -26,5 +26,5 @@ use_edges regions,launch,read,destroy,watch,admin alpha
 wait_for 30 "the machines file" flyrpc machines apply "$tmp/lab.csv" --yes
 wait_for 30 "the line" flyrpc list --waiting
 ssh-keygen -q -t ed25519 -N '' -C ana@laptop -f "$tmp/key"
-KEY_FILE=$tmp/key DASH_TOKEN=$FLYRPC_TOKEN direct plan 400
+KEY_FILE=$tmp/key DASH_TOKEN=$FLYRPC_TOKEN direct plan 600
 stop_node alpha

@@ -9,7 +9,7 @@ import { follow, type Followed } from './follow.svelte'
 import { live } from '../lib/live.svelte'
 
 export const BOOKINGS = 'booking,missed_booking'
-const OWN = `reservation,vm,${BOOKINGS}`
+const OWN = `reservation,vm,${BOOKINGS},guest,offer`
 
 export interface Holdings {
   /** Each once. Those of a peer that does not answer are as last seen. */

@@ -14,7 +14,7 @@ const dayText = (ms, timeZone) => ['weekday', 'day', 'month'].map((part) => new 
 const ahead = (hour) => new Date(Date.now() + 72 * HOUR_MS).setUTCHours(0, 0, 0, 0) + hour * HOUR_MS
 
 async function api(method, path, body, as = token) {
-  const response = await fetch(url + path, { method, headers: { Authorization: `Bearer ${as}`, 'Content-Type': 'application/json' }, body: body && JSON.stringify(body) })
+  const response = await fetch(url + path, { method, headers: { Authorization: `Bearer ${as}`, 'Idempotency-Key': crypto.randomUUID(), 'Content-Type': 'application/json' }, body: body && JSON.stringify(body) })
   const answer = await response.json()
   check(response.ok, `${method} ${path}: ${JSON.stringify(answer)}`)
   return answer
@@ -57,7 +57,6 @@ try {
   await ana.locator('#token').fill('fly-invte-1.abc')
   await ana.keyboard.press('Enter')
   await shows(ana, '#token-error', 'neither an invite code')
-  await lookAtBoth(ana, 'plan-sign-in')
   await signIn(ana, anaToken, '/reservations')
   await signIn(ben, benToken, '/reservations')
 
@@ -91,10 +90,13 @@ try {
   step('the group moves, and gets a guest')
   await press(ana, 'Move class')
   await fill(ana, { From: local(ahead(11), BERLIN) })
-  await lookAtBoth(ana, 'plan-move')
   await submit(ana)
   await shows(ana, '[data-own] [data-booking]', `${clock(ahead(11), BERLIN)} to ${clock(ahead(13), BERLIN)}`)
   check((await booked('class')).filter((vm) => hasTimes(vm, ahead(11), ahead(13))).length === 3, 'not all three have moved, with their length')
+  await press(ana, 'Guests of class')
+  await fill(ana, { Users: 'ben' })
+  await submit(ana)
+  await shows(ben, '[data-own] [data-booking]', new RegExp(`${clock(ahead(11), TOKYO)} to ${clock(ahead(13), TOKYO)} · You are ana's guest`))
 
   step('a gap on a phone stays a booking when devices are typed')
   await ana.goto(`${url}/reservations`)
@@ -150,8 +152,22 @@ try {
   await submit(ana)
   await shows(ana, '[data-request]', /Expected start: .*\d\d:\d\d/)
   await shows(ben, '[data-own] [data-awaited]', 'ana waits for pi-12')
+  await ben.getByLabel('Find a machine').fill('')
   await shows(ben, '[data-line]', /ana wants.*Expected start/s)
   await lookAtBoth(ben, 'plan-week')
+
+  step('a reservation that has passed a waiter says that it cannot be extended')
+  await take('gpu-1', { whole_machine: false, devices: 'gpu=1', ttl: '1h', name: 'first-share' })
+  const waiter = await api('POST', '/v1/detached', { launch: { region: 'any', devices: 'gpu=4', ttl: '1h' }, wait: '2h' })
+  await shows(ben, '[data-line]', /admin wants the devices gpu=4\s*Expected start/)
+  await press(ben, 'Reserve gpu-1')
+  await fill(ben, { Name: 'filler', 'Ends after': '20m' })
+  await submit(ben)
+  await shows(ben, '[data-own] [data-vm]', /filler on gpu-1.*cannot be extended/s)
+  await api('DELETE', `/v1/detached?key=${waiter.detached.key}`)
+  for (const vm of (await api('GET', '/v1/vms?machine=gpu-1')).vms) {
+    await api('DELETE', `/v1/vms/${vm.id}`)
+  }
 
   step('a turn that came and went leaves a row for days, which stays dismissed')
   await ana.goto('about:blank')
@@ -180,7 +196,6 @@ try {
   check(!sent.some((body) => body.includes('PRIVATE')), 'a private key was sent')
   await dialogOf(ana).getByLabel('Or its file').setInputFiles(`${process.env.KEY_FILE}.pub`)
   await until('the file', async () => (await dialogOf(ana).locator('textarea').inputValue()).startsWith('ssh-ed25519'))
-  await lookAtBoth(ana, 'plan-add-key')
   await submit(ana)
   await shows(ana, '[data-keys]', /ana@laptop.*SHA256:/s)
   await ana.getByLabel('Your account').fill('lab')
@@ -191,6 +206,25 @@ try {
   await take('gpu-1', { ttl: '2h', name: 'model' }, anaToken)
   await ana.goto(`${url}/reservations`)
   await shows(ana, '[data-own] [data-vm]', 'ssh -p 2222 lab@10.0.1.2')
+
+  step('a hand-over, whose notice and the axis stay in view')
+  await ben.setViewportSize({ width: 1440, height: 500 })
+  await ben.locator(lane('rig-1')).scrollIntoViewIfNeeded()
+  await press(ana, 'Give model')
+  await fill(ana, { User: 'ben' })
+  await lookAtBoth(ana, 'plan-give')
+  await submit(ana)
+  await shows(ben, '[data-notice]', 'ana offers you gpu-1')
+  await until('the notice and the axis in view', async () => (await isInView(ben.locator('[data-notice]'))) && isInView(ben.locator('[data-days]')))
+  await ben.setViewportSize({ width: 1440, height: 900 })
+  await ben.getByRole('link', { name: 'ana offers you gpu-1' }).click()
+  await shows(ben, '[data-facts]', /Offered to\s*ben/)
+  await lookAtBoth(ben, 'plan-offer')
+  check((await ben.getByRole('button', { name: 'Release…' }).count()) === 0, "a user is offered to release another's reservation")
+  await press(ben, 'Take gpu-1')
+  await submit(ben)
+  await shows(ben, '[data-facts]', /Owner\s*ben/)
+  await shows(ana, '[data-ended]', /model on gpu-1.*because ben took it over/s)
 
   step("all of a machine's bookings can be found, and a long list is folded")
   const LONG = 'a-very-long-name-for-the-weekly-exercise-of-the-second-year'
@@ -220,8 +254,9 @@ try {
   await lookAtBoth(ben, 'plan-cancelled')
 
   step('a change of daylight time has its own hours, and a skipped one is refused')
-  await ana.goto(`${url}/reservations?span=1+day&from=2099-03-28T23:00:00Z`)
-  await shows(ana, '[data-days]', 'Sun 29 Mar')
+  await ana.goto(`${url}/reservations?from=2099-03-26T23:00:00Z`)
+  await press(ana, 'Sun 29 Mar')
+  await ana.locator('[data-days]', { hasText: 'Fri' }).waitFor({ state: 'detached' })
   const sixAt = await ana.locator('[data-hours] span', { hasText: '06:00' }).evaluate((one) => Number(one.style.getPropertyValue('--from')))
   check(Math.abs(sixAt - 5 / 23) < 1e-6, `06:00 is at ${sixAt} of a day of 23 hours`)
   await find(ana, '2099-03-29T02:30', '2099-03-29T05:00')
