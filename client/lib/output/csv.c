@@ -28,18 +28,26 @@ static bool is_value(const char *text)
            strcasecmp(text, "false") == 0;
 }
 
+/* One thread writes a table, and a lock for each character would double the cost of an export. */
 static void put(FILE *out, const char *text, char comma, bool marks)
 {
-    const char *quote = strpbrk(text, comma == ',' ? ",\"" : "\"") != NULL ? "\"" : "";
+    const bool quotes = strpbrk(text, comma == ',' ? ",\"" : "\"") != NULL;
 
-    (void)fprintf(out, "%s%s", quote, marks ? "'" : "");
+    if (quotes) {
+        (void)putc_unlocked('"', out);
+    }
+    if (marks) {
+        (void)putc_unlocked('\'', out);
+    }
     for (; *text != '\0'; text++) {
         if (*text == '"') {
-            (void)fputc('"', out);
+            (void)putc_unlocked('"', out);
         }
-        (void)fputc(*text == ',' ? comma : *text < ' ' || *text > '~' ? '?' : *text, out);
+        (void)putc_unlocked(*text == ',' ? comma : *text < ' ' || *text > '~' ? '?' : *text, out);
     }
-    (void)fputs(quote, out);
+    if (quotes) {
+        (void)putc_unlocked('"', out);
+    }
 }
 
 void csv_put_cell(FILE *out, const char *text, char comma)

@@ -118,24 +118,28 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
         const char *const cells[] = {row->name, row->region, row->address};
         for (size_t k = 0; k < FLY_ARRAY_COUNT(cells); k++) {
             csv_put_cell(out, cells[k], ',');
-            (void)fputc(',', out);
+            (void)putc_unlocked(',', out);
         }
         (void)fprintf(out, "%u,%" PRIu64 ",%s,%u,%" PRIu64 ",", row->cores, row->memory_bytes,
                       status_of(row), row->cores_allocated, row->memory_allocated_bytes);
         csv_put_cell(out, row->labels, ' ');
         if (has_devices) {
-            (void)fputc(',', out);
+            (void)putc_unlocked(',', out);
             csv_put_cell(out, row->devices, ' ');
         }
-        char clean[FLY_TIME_TEXT_SIZE] = "";
-        if (row->clean_s != 0) {
-            fly_duration_format(row->clean_s, clean);
+        if (has_clean) {
+            (void)putc_unlocked(',', out);
         }
-        (void)fprintf(out, "%s%s%s", has_clean ? "," : "", clean, has_teams ? "," : "");
+        if (row->clean_s != 0) {
+            char clean[FLY_TIME_TEXT_SIZE];
+            fly_duration_format(row->clean_s, clean);
+            (void)fputs(clean, out);
+        }
         if (has_teams) {
+            (void)putc_unlocked(',', out);
             csv_put_cell(out, row->teams, ' ');
         }
-        (void)fputc('\n', out);
+        (void)putc_unlocked('\n', out);
     }
     FLY_CHECK(fclose(out) == 0);
     return text;
