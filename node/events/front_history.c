@@ -76,7 +76,6 @@ static bool add_slices(const struct page *p, struct history *h, struct slice_tex
 {
     bool fits = true;
 
-    history_begin(h);
     silent->count = 0;
     for (const struct part *part = p->parts; part < p->parts + p->count && fits; part++) {
         const struct stored_events *s = &part->stored;
@@ -107,6 +106,7 @@ static void answer(const struct page *p, struct rpc_call *call)
     struct event event;
 
     FLY_CHECK(h != NULL && events != NULL && pointers != NULL);
+    history_begin(h, q->machine);
     if (!add_slices(p, h, &silent) || h->count > CURSORS_MAX) {
         front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, false, NULL,
                      "%s", CURSORS_TOO_MANY);

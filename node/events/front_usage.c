@@ -6,6 +6,7 @@
  * its usage needs. The same events tell when each machine was listed, down or cordoned. One turn of
  * the loop handles one page of each slice.
  */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -51,7 +52,7 @@ struct report {
     struct front *front;
     uint64_t ticket;
     char owner[FLY_NAME_SIZE];
-    char machine[FLY_NAME_SIZE];
+    char machine[FLY_NAME_SIZE]; /* in lower case, as every machine's name is */
     struct usage_tally tally;
     bool has_utilization;
     int64_t uncovered_ms;
@@ -108,12 +109,22 @@ static bool follows_machine(const struct report *r, const char *name)
 static void begin_machines(struct part *p)
 {
     const struct report *r = p->report;
+    const struct catalog *catalog = r->front->config.catalog;
     struct catalog_machine m;
+    uint32_t slices[2];
 
     p->machines =
         (struct usage_machines){.since_ms = r->tally.since_ms, .until_ms = r->tally.until_ms};
-    for (uint64_t at = 0; r->has_utilization &&
-                          catalog_machine_next(r->front->config.catalog, p->stored.tag, &at, &m);) {
+    if (!r->has_utilization) {
+        return;
+    }
+    if (r->machine[0] != '\0' && catalog_machine_slices(catalog, r->machine, slices, 2) < 2) {
+        if (catalog_machine_lookup(catalog, r->machine, &m) == p->stored.tag) {
+            usage_machines_begin(&p->machines, &m);
+        }
+        return;
+    }
+    for (uint64_t at = 0; catalog_machine_next(catalog, p->stored.tag, &at, &m);) {
         if (follows_machine(r, m.name)) {
             usage_machines_begin(&p->machines, &m);
         }
@@ -337,10 +348,21 @@ static void read_event(struct part *p, struct fly_bytes body, const struct event
     }
 }
 
+/* An event with a doubtful time counts as of the event after it, which must then have been read. */
+static bool may_skip_to(const struct part *p, const struct retain *ring, uint64_t seq)
+{
+    struct event_glance glance;
+
+    event_glance(retain_at(ring, seq), &glance);
+    return p->is_past_period ||
+           (glance.time_ms >= p->report->tally.since_ms && timeline_is_possible(glance.time_ms));
+}
+
 /* The ring has events up to `upto`, or ends before it. */
 static void read_ring(struct part *p, const struct retain *ring)
 {
     struct stored_events *s = &p->stored;
+    uint64_t sought = UINT64_MAX;
     struct event_glance glance;
 
     if (ring->last < s->upto) {
@@ -348,6 +370,10 @@ static void read_ring(struct part *p, const struct retain *ring)
         s->upto = ring->last;
     }
     for (uint32_t i = 0; i < STORED_EVENTS_MAX && s->upto >= retain_first(ring); i++, s->upto--) {
+        if (s->upto < sought) {
+            sought = retain_seek(ring, s->upto, p->report->machine);
+            s->upto = sought != s->upto && may_skip_to(p, ring, sought) ? sought : s->upto;
+        }
         const struct fly_bytes body = retain_at(ring, s->upto);
         event_glance(body, &glance);
         const enum history_age age = p->is_past_period ? HISTORY_OVER
@@ -525,7 +551,9 @@ static void front_usage(struct front *f, const struct front_request *in)
     FLY_CHECK(r != NULL);
     *r = (struct report){.front = f, .ticket = ticket, .tally = tally, .pending = 1};
     (void)fly_copy_string(r->owner, sizeof r->owner, q->owner);
-    (void)fly_copy_string(r->machine, sizeof r->machine, q->machine);
+    for (size_t i = 0; q->machine[i] != '\0'; i++) {
+        r->machine[i] = (char)tolower((unsigned char)q->machine[i]);
+    }
     r->has_utilization =
         q->owner[0] == '\0' && (q->by == FLY__V1__USAGE_GROUP__USAGE_GROUP_MACHINE ||
                                 q->by == FLY__V1__USAGE_GROUP__USAGE_GROUP_MACHINE_LABEL);

@@ -6,6 +6,7 @@
  * at once. Else the rest is looked for among all records, of which the first ones are kept in a
  * heap.
  */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -93,6 +94,17 @@ static bool wants_ended(const struct vm_query *q)
     return q->any_state || q->state == VM_DESTROYED;
 }
 
+/* Machines' names are in lower case. */
+static uint32_t find_machine(const struct slice_state *s, const char *wanted)
+{
+    char name[FLY_NAME_SIZE] = "";
+
+    for (size_t i = 0; i + 1 < sizeof name && wanted[i] != '\0'; i++) {
+        name[i] = (char)tolower((unsigned char)wanted[i]);
+    }
+    return slice_machine_find(s, name);
+}
+
 /* By slot, whether the query names a machine. The caller frees it. NULL: it has no such list. */
 static bool *mark_machines(const struct slice_state *s, const struct vm_query *q)
 {
@@ -112,7 +124,7 @@ static bool *mark_machines(const struct slice_state *s, const struct vm_query *q
 
 /* Spares opening the record of a VM on another machine. */
 static bool is_elsewhere(const struct slice_state *s, const struct vm_query *q, const bool *named,
-                         uint32_t slot)
+                         uint32_t only, uint32_t slot)
 {
     if (q->machine_count == 0 && is_any(q->machine)) {
         return false;
@@ -121,8 +133,7 @@ static bool is_elsewhere(const struct slice_state *s, const struct vm_query *q, 
     if (machine == SLICE_NONE) {
         return !wants_ended(q);
     }
-    return (named != NULL && !named[machine]) ||
-           (!is_any(q->machine) && strcasecmp(q->machine, slice_machine_at(s, machine)->name) != 0);
+    return (named != NULL && !named[machine]) || (!is_any(q->machine) && machine != only);
 }
 
 static int by_number(const void *a, const void *b)
@@ -151,11 +162,14 @@ static void sink(struct found_vm *heap, size_t at, size_t count)
 static size_t scan(const struct slice_state *s, const struct vm_query *q, size_t max,
                    struct found_vm *out)
 {
+    const uint32_t only = is_any(q->machine) ? SLICE_NONE : find_machine(s, q->machine);
+    const bool has_none = !is_any(q->machine) && only == SLICE_NONE && !wants_ended(q);
+    const uint32_t slots = max == 0 || has_none ? 0 : slice_record_slots(s);
     bool *named = mark_machines(s, q);
     size_t count = 0;
 
-    for (uint32_t slot = 0; max > 0 && slot < slice_record_slots(s); slot++) {
-        if (is_elsewhere(s, q, named, slot)) {
+    for (uint32_t slot = 0; slot < slots; slot++) {
+        if (is_elsewhere(s, q, named, only, slot)) {
             continue;
         }
         const struct slice_record *r = slice_record_at(s, slot);

@@ -3,7 +3,12 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 #include "proto/events/event_parts.h"
+
+enum { ANY_MACHINE = 0, LOWER_CASE = 0x20 };
+
+_Static_assert(EVENT_BODY_BYTES_MAX <= UINT16_MAX, "an entry holds the size of a body");
 
 static size_t aligned(size_t size)
 {
@@ -37,6 +42,25 @@ uint64_t retain_first(const struct retain *r)
 static struct retain_entry *entry_at(const struct retain *r, uint64_t seq)
 {
     return &r->entries[seq % r->events_max];
+}
+
+static uint16_t hash_name(const char *name)
+{
+    uint64_t hash = FLY_FNV64_BASIS;
+
+    for (; *name != '\0'; name++) {
+        hash = fly_fnv64_byte(hash, (uint8_t)*name | LOWER_CASE);
+    }
+    return (uint16_t)(hash % UINT16_MAX + 1);
+}
+
+/* Earlier releases did not say whose VM had ended, which leaves a gap in every machine's usage. */
+static struct retain_entry make_entry(const struct event *e, uint32_t offset, uint32_t size)
+{
+    const bool is_gap = e->type == EVENT_VM_DESTROYED && e->owner[0] == '\0';
+
+    return (struct retain_entry){offset, (uint16_t)size,
+                                 is_gap ? ANY_MACHINE : hash_name(e->machine)};
 }
 
 /* Oldest entries go until `size` bytes from write_at on are nobody's. */
@@ -91,10 +115,10 @@ void retain_add(struct retain *r, const struct event *event)
     uint8_t body[EVENT_BODY_BYTES_MAX];
 
     FLY_CHECK(event->seq == r->last + 1);
-    retain_add_body(r, (struct fly_bytes){.data = body, .size = encode(r, event, body)});
+    retain_add_body(r, event, (struct fly_bytes){.data = body, .size = encode(r, event, body)});
 }
 
-void retain_add_body(struct retain *r, struct fly_bytes body)
+void retain_add_body(struct retain *r, const struct event *event, struct fly_bytes body)
 {
     uint32_t size = (uint32_t)body.size;
 
@@ -102,7 +126,7 @@ void retain_add_body(struct retain *r, struct fly_bytes body)
     make_room(r, size);
     memcpy(r->bytes + r->write_at, body.data, size);
     r->last++;
-    *entry_at(r, r->last) = (struct retain_entry){.offset = r->write_at, .size = size};
+    *entry_at(r, r->last) = make_entry(event, r->write_at, size);
     r->write_at += size;
     r->count++;
 }
@@ -135,7 +159,7 @@ bool retain_add_before(struct retain *r, const struct event *event)
         r->write_at = 0;
     }
     memcpy(r->bytes + at, body, size);
-    *entry_at(r, event->seq) = (struct retain_entry){.offset = at, .size = size};
+    *entry_at(r, event->seq) = make_entry(event, at, size);
     r->count++;
     return true;
 }
@@ -147,4 +171,20 @@ struct fly_bytes retain_at(const struct retain *r, uint64_t seq)
     }
     const struct retain_entry *e = entry_at(r, seq);
     return (struct fly_bytes){.data = r->bytes + e->offset, .size = e->size};
+}
+
+uint64_t retain_seek(const struct retain *r, uint64_t seq, const char *machine)
+{
+    if (machine[0] == '\0' || retain_at(r, seq).size == 0) {
+        return seq;
+    }
+    const uint16_t hash = hash_name(machine);
+    const uint64_t end =
+        seq - retain_first(r) < RETAIN_SEEK_MAX ? retain_first(r) : seq - RETAIN_SEEK_MAX;
+
+    for (const struct retain_entry *e = entry_at(r, seq);
+         seq > end && e->machine != hash && e->machine != ANY_MACHINE; seq--) {
+        e = (e > r->entries ? e : r->entries + r->events_max) - 1;
+    }
+    return seq;
 }

@@ -13,9 +13,12 @@
 
 #include "proto/events/event.h"
 
+enum { RETAIN_SEEK_MAX = 1024 };
+
 struct retain_entry {
     uint32_t offset;
-    uint32_t size;
+    uint16_t size;
+    uint16_t machine; /* a hash of its name, for retain_seek */
 };
 
 struct retain {
@@ -38,12 +41,16 @@ void retain_start(struct retain *r, uint64_t last);
 void retain_back(struct retain *r, uint64_t last);
 /* event->seq must be last + 1. */
 void retain_add(struct retain *r, const struct event *event);
-/* The same of one that is encoded; the next number is its own. */
-void retain_add_body(struct retain *r, struct fly_bytes body);
+/* The same, if the caller has encoded the event. */
+void retain_add_body(struct retain *r, const struct event *event, struct fly_bytes body);
 /* Puts the event before the first one, whose number must follow. False: there is no room for it. */
 bool retain_add_before(struct retain *r, const struct event *event);
 uint64_t retain_first(const struct retain *r);
 /* The encoded body of event `seq`; size 0 when it is not there. */
 struct fly_bytes retain_at(const struct retain *r, uint64_t seq);
+/* Goes back from `seq` to an event that may concern the machine, whose name may have any case. It
+ * also stops at the ring's first event, and after RETAIN_SEEK_MAX events, so that the caller sees
+ * how old they are. Returns `seq` if the name is empty, or the ring lacks that event. */
+uint64_t retain_seek(const struct retain *r, uint64_t seq, const char *machine);
 
 #endif

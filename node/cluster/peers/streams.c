@@ -129,7 +129,7 @@ static void take_event(struct streams *s, struct stream *st, const struct event 
         stream_begin(st, event->incarnation, event->seq - 1);
     }
     if (body.size > 0) {
-        retain_add_body(&st->retain, body);
+        retain_add_body(&st->retain, event, body);
     } else {
         retain_add(&st->retain, event);
     }

@@ -27,13 +27,15 @@ enum history_age history_age(const struct retain *ring, uint64_t seq, int64_t ti
     return HISTORY_OVER;
 }
 
-void history_begin(struct history *h)
+void history_begin(struct history *h, const char *machine)
 {
+    h->machine = machine;
     h->count = 0;
 }
 
-static void look_at(struct history_slice *s, uint64_t seq)
+static void look_at(const struct history *h, struct history_slice *s, uint64_t from)
 {
+    const uint64_t seq = retain_seek(s->ring, from, h->machine);
     struct fly_bytes body = retain_at(s->ring, seq);
 
     s->next.seq = 0;
@@ -64,7 +66,7 @@ bool history_add(struct history *h, uint32_t tag, uint64_t incarnation, const st
     }
     struct history_slice *s = &h->slices[h->count++];
     *s = (struct history_slice){.tag = tag, .incarnation = incarnation, .ring = ring, .more = more};
-    look_at(s, first < ring->last ? first : ring->last);
+    look_at(h, s, first < ring->last ? first : ring->last);
     return true;
 }
 
@@ -105,7 +107,7 @@ bool history_next(struct history *h, struct event *out)
         const struct fly_bytes body = retain_at(s->ring, s->place);
         FLY_CHECK(event_decode(body.data, body.size, s->tag, s->incarnation, out, NULL) == FLY_OK);
     }
-    look_at(s, s->place - 1);
+    look_at(h, s, s->place - 1);
     return true;
 }
 
@@ -119,7 +121,7 @@ bool history_skip_older(struct history *h, int64_t since_ms)
     struct history_slice *s = &h->slices[newest];
     const enum history_age age = history_age(s->ring, s->place, s->next.time_ms, since_ms);
     if (age == HISTORY_MISDATED) {
-        look_at(s, s->place - 1);
+        look_at(h, s, s->place - 1);
     } else if (age == HISTORY_OVER) {
         s->next.seq = s->place = 0;
     }

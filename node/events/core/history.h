@@ -27,6 +27,7 @@ struct history_slice {
 };
 
 struct history {
+    const char *machine;
     uint32_t count;
     struct history_slice slices[CURSORS_MAX];
 };
@@ -41,7 +42,8 @@ enum history_age {
 enum history_age history_age(const struct retain *ring, uint64_t seq, int64_t time_ms,
                              int64_t since_ms);
 
-void history_begin(struct history *h);
+/* Most events of other machines are passed over, unless `machine` is empty. It is borrowed. */
+void history_begin(struct history *h, const char *machine);
 /* The event of a slice with which a page begins; 0: none. `before`: where the page before ended;
  * NULL: this is the first, and `last` is that event. */
 uint64_t history_first(uint32_t tag, uint64_t incarnation, uint64_t last,

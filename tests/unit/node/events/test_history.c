@@ -3,7 +3,9 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -31,7 +33,7 @@ static uint32_t read_page(const struct retain *rings, struct cursors *place, boo
     struct event e;
     uint32_t count = 0;
 
-    history_begin(&h);
+    history_begin(&h, "");
     for (uint32_t i = 0; i < SLICES; i++) {
         assert_true(history_add(&h, i + 1, i + 1, &rings[i],
                                 history_first(i + 1, i + 1, rings[i].last, first ? NULL : place),
@@ -104,7 +106,7 @@ static void page_through(uint32_t slices)
         add(&rings[i % slices], i % slices + 1, ++time_ms);
     }
     for (bool first = true; first || cursors_parse(text, &place); first = false) {
-        history_begin(&h);
+        history_begin(&h, "");
         for (uint32_t i = 0; i < slices; i++) {
             const uint64_t from = history_first(i + 1, i + 1, EACH, first ? NULL : &place);
             assert_true(history_add(&h, i + 1, i + 1, &rings[i], from, false));
@@ -142,7 +144,7 @@ static void test_gone(void **state)
     retain_init(&ring, calloc(1, retain_size(RING, BYTES)), RING, BYTES);
     add(&ring, 1, 5);
     (void)cursors_put(&place, (struct cursor){.slice = 1, .incarnation = 1, .seq = 1});
-    history_begin(&h);
+    history_begin(&h, "");
     assert_true(history_add(&h, 1, 2, &ring, history_first(1, 2, ring.last, &place), false));
     assert_false(history_next(&h, &e));
     for (int i = 0; i < RING; i++) {
@@ -150,7 +152,7 @@ static void test_gone(void **state)
     }
     assert_true(history_add(&h, 1, 1, &ring, history_first(1, 1, ring.last, &place), false));
     assert_false(history_next(&h, &e));
-    history_begin(&h);
+    history_begin(&h, "");
     for (uint32_t i = 0; i < CURSORS_MAX; i++) {
         assert_true(history_add(&h, i + 1, 1, &ring, 1, false));
     }
@@ -175,7 +177,7 @@ static void test_peek(void **state)
     for (size_t i = 0; i < 4; i++) {
         retain_add(&ring, &events[i]);
     }
-    history_begin(&h);
+    history_begin(&h, "");
     assert_true(history_add(&h, 1, 1, &ring, ring.last, false));
     for (size_t i = 4; i-- > 0;) {
         const struct event_glance *next = history_peek(&h);
@@ -202,7 +204,7 @@ static void test_slow_clock(void **state)
     int sum = 0;
 
     (void)state;
-    history_begin(&h);
+    history_begin(&h, "");
     for (uint32_t i = 0; i < 2; i++) {
         retain_init(&rings[i], calloc(1, retain_size(RING, BYTES)), RING, BYTES);
         for (size_t k = 0; k < 5; k++) {
@@ -221,11 +223,49 @@ static void test_slow_clock(void **state)
     free(rings[1].entries);
 }
 
+/* The ring has wrapped. An end without an owner may be any machine's. */
+static void test_one_machine(void **state)
+{
+    enum { KEPT = 20000, ADDED = 33333, MACHINES = 3001, UNOWNED = 25000 };
+    static struct history h;
+    struct retain ring;
+    struct event e;
+    uint32_t looks = 0;
+    uint64_t expected = ADDED - ADDED % MACHINES + 7;
+    uint64_t seen = ADDED;
+    bool has_unowned = false;
+
+    (void)state;
+    retain_init(&ring, calloc(1, retain_size(KEPT, 4 << 20)), KEPT, 4 << 20);
+    for (uint64_t seq = 1; seq <= ADDED; seq++) {
+        e = (struct event){.seq = seq, .type = EVENT_VM_DESTROYED};
+        e.owner[0] = seq == UNOWNED ? '\0' : 'a';
+        (void)snprintf(e.machine, sizeof e.machine, "m-%u", (unsigned)(seq % MACHINES));
+        retain_add(&ring, &e);
+    }
+    history_begin(&h, "M-7");
+    assert_true(history_add(&h, 1, 1, &ring, ring.last, false));
+    for (; history_next(&h, &e); looks++) {
+        assert_in_range(seen - e.seq, 0, RETAIN_SEEK_MAX + 1);
+        seen = e.seq;
+        has_unowned |= e.seq == UNOWNED;
+        if (strcmp(e.machine, "m-7") == 0) {
+            assert_int_equal(e.seq, expected);
+            expected -= MACHINES;
+        }
+    }
+    assert_true(has_unowned);
+    assert_true(expected < retain_first(&ring));
+    assert_int_equal(seen, retain_first(&ring));
+    assert_in_range(looks, 1, 40);
+    free(ring.entries);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_pages),
-                                       cmocka_unit_test(test_slow_clock),
-                                       cmocka_unit_test(test_many_slices),
-                                       cmocka_unit_test(test_gone), cmocka_unit_test(test_peek)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_pages),       cmocka_unit_test(test_slow_clock),
+        cmocka_unit_test(test_many_slices), cmocka_unit_test(test_one_machine),
+        cmocka_unit_test(test_gone),        cmocka_unit_test(test_peek)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
