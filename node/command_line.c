@@ -13,6 +13,7 @@
 #include "node/node.h"
 #include "node/slice/check.h"
 #include "node/slice/failpoint.h"
+#include "node/slice/out_of_memory.h"
 #include "proto/base/check.h"
 #include "proto/base/help.h"
 #include "proto/base/log_priority.h"
@@ -440,6 +441,7 @@ static int usage(const struct node_command *commands, FILE *out)
 
 int command_line_main(const struct node_command *commands, int argc, char **argv)
 {
+    out_of_memory_catch();
     argp_err_exit_status = EXIT_USAGE;
     if (argc < 2) {
         return usage(commands, stderr);

@@ -208,6 +208,7 @@ struct node {
     struct outlet outlet;          /* of the own slice */
     struct standby standbys[STANDBYS_MAX];
     uint32_t standby_count;
+    int64_t follow_ms; /* the node lacked the memory for another standby, and tries again then */
     int64_t yields_ms; /* another node is to lead the own slice from then on at the latest; 0: no */
     struct node_forget forget; /* node_forget.c */
 

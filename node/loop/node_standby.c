@@ -20,11 +20,12 @@
 #include "proto/base/log.h"
 
 enum {
-    EACH = 2,         /* standbys of a slice */
-    STEP_MS = 400,    /* the second one waits for the first */
-    SILENT_MS = 1100, /* a heartbeat of its events is missing */
-    AGAIN_MS = 10000, /* who lives, though it seems gone from here, is not fought */
-    MOVE_MS = 5000,   /* for a move that a person asked for */
+    EACH = 2,          /* standbys of a slice */
+    STEP_MS = 400,     /* the second one waits for the first */
+    SILENT_MS = 1100,  /* a heartbeat of its events is missing */
+    AGAIN_MS = 10000,  /* who lives, though it seems gone from here, is not fought */
+    MOVE_MS = 5000,    /* for a move that a person asked for */
+    MEMORY_MS = 60000, /* between attempts to get a standby's memory */
 };
 
 static uint64_t score(const struct node_id *id, uint32_t tag)
@@ -165,15 +166,21 @@ static void leave(struct standby *s)
     }
 }
 
+static void log_not_followed(uint32_t tag, const struct fly_error *error)
+{
+    char slice[SLICE_TEXT_SIZE];
+
+    slice_format(tag, slice);
+    fly_log_error("slice.not_followed", F_STR("slice", slice), F_STR("error", error->text));
+}
+
 /* It stays as it is: another try would find the same. */
 static void on_fatal(void *user, const struct fly_error *error)
 {
     struct standby *s = user;
-    char slice[SLICE_TEXT_SIZE];
 
     s->failed = true;
-    slice_format(s->tag, slice);
-    fly_log_error("slice.not_followed", F_STR("slice", slice), F_STR("error", error->text));
+    log_not_followed(s->tag, error);
 }
 
 /* --- who follows what --- */
@@ -210,13 +217,18 @@ static struct standby *follow(struct node *n, uint32_t tag)
     while (s < n->standbys + STANDBYS_MAX && s->host != NULL) {
         s++;
     }
-    if (s == n->standbys + STANDBYS_MAX) {
+    if (s == n->standbys + STANDBYS_MAX || host_now().boot_ms < n->follow_ms) {
         return NULL;
     }
     *s = (struct standby){.node = n, .tag = tag};
     config.user = s;
-    FLY_CHECK(config_take_slice_memory(n->config, &config.memory_max, &error) == FLY_OK &&
-              host_open(&s->host, &config, &error) == FLY_OK);
+    FLY_CHECK(config_take_slice_memory(n->config, &config.memory_max, &error) == FLY_OK);
+    if (host_open(&s->host, &config, &error) != FLY_OK) {
+        log_not_followed(tag, &error);
+        n->follow_ms = host_now().boot_ms + MEMORY_MS;
+        *s = (struct standby){.tag = 0};
+        return NULL;
+    }
     n->standby_count++;
     router_attach(n->router, tag, s->host);
     return s;
@@ -320,7 +332,9 @@ const char *node_standby_lead(void *user, uint32_t tag, bool here)
     } else if (here && (s == NULL || !s->leads || directory_led_by_another(&n->directory, tag))) {
         if ((!has_room(n, tag) && (s == NULL || !s->leads)) ||
             (s == NULL && (s = follow(n, tag)) == NULL)) {
-            return "that node already leads the maximum number of slices";
+            return s == NULL && host_now().boot_ms < n->follow_ms
+                       ? "that node lacks the memory for another slice"
+                       : "that node already leads the maximum number of slices";
         }
         s->asked_ms = now_ms + MOVE_MS;
         n->look_ms = now_ms;

@@ -180,8 +180,9 @@ static enum fly_status open_journal(struct host *h, struct fly_error *error)
     const struct journal_config config = {
         .dir = h->config.dir, .loop = h->config.loop, .hooks = log_hooks(), .user = h};
 
-    host_owner_make(h);
-    h->told = 0;
+    if (host_owner_make(h, error) != FLY_OK) {
+        return error->status;
+    }
     h->reading = true;
     enum fly_status status = journal_open(&h->log.journal, &config, error);
     h->reading = false;
@@ -199,8 +200,9 @@ static enum fly_status log_start(struct host *h, struct fly_error *error)
     const uint64_t before = h->memory_max;
 
     if (h->moved.tag != 0 || h->standby || h->adoption.compares) {
-        host_owner_make(h);
-        h->told = 0;
+        if (host_owner_make(h, error) != FLY_OK) {
+            return error->status;
+        }
         open_etcd(h);
         return FLY_OK;
     }

@@ -35,7 +35,7 @@ uint64_t host_random(void)
     return value;
 }
 
-void host_owner_make(struct host *h)
+enum fly_status host_owner_make(struct host *h, struct fly_error *error)
 {
     struct owner_config config = {
         .slice = {.machines_max = SLICE_MACHINES_MAX,
@@ -54,8 +54,13 @@ void host_owner_make(struct host *h)
         .standby = h->standby,
         .awaits_fences = true,
     };
-    h->owner = owner_memory_make(&config, &h->owner_bytes);
+    h->owner = owner_memory_make(&config, &h->owner_bytes, error);
+    if (h->owner == NULL) {
+        return error->status;
+    }
     h->memory_max = config.slice.memory_max;
+    h->told = 0;
+    return FLY_OK;
 }
 
 void host_set_key_home(struct host *h, uint32_t tag)

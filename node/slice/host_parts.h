@@ -104,7 +104,7 @@ struct host {
 /* The hooks of a log that tell its owner; lead and failed are host.c's. */
 extern const struct journal_hooks host_owner_hooks;
 void host_on_proved(void *user, uint64_t mark);
-void host_owner_make(struct host *h);
+enum fly_status host_owner_make(struct host *h, struct fly_error *error);
 void host_owner_tick(struct host *h, struct owner_now now);
 /* A log that could not be read for want of memory may take more the next time. */
 void host_owner_unmake(struct host *h);

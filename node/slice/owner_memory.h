@@ -6,7 +6,8 @@
 
 /* Pages come when they are touched. Where the kernel counts them all the same
  * (vm.overcommit_memory=2), config->slice.memory_max is lowered to what it gives. Free it with
- * munmap. */
-struct owner *owner_memory_make(struct owner_config *config, size_t *bytes);
+ * munmap. NULL: it gives too little for any slice. */
+struct owner *owner_memory_make(struct owner_config *config, size_t *bytes,
+                                struct fly_error *error);
 
 #endif

@@ -6,14 +6,23 @@
 #include "proto/base/check_prefix.h"
 
 static const char *(*line_prefix)(void);
+static void (*failure_handler)(const char *file, int line);
 
 void fly_check_set_prefix(const char *(*prefix)(void))
 {
     line_prefix = prefix;
 }
 
+void fly_check_set_handler(void (*handler)(const char *file, int line))
+{
+    failure_handler = handler;
+}
+
 _Noreturn void fly_check_failed(const char *file, int line, const char *what)
 {
+    if (failure_handler != NULL) {
+        failure_handler(file, line);
+    }
     (void)fprintf(stderr, "%s%s:%d: check failed: %s\n", line_prefix != NULL ? line_prefix() : "",
                   file, line, what);
     abort();
