@@ -1,5 +1,6 @@
 #include "node/ledger/ledger_store.h"
 
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,8 @@ enum {
     SAVE_EVERY_MS = 1000,
     ENTRIES_PER_PAUSE_MS = 100,
     OTHERS_PAUSE_MAX_MS = 30000, /* up to that, a millisecond for each entry */
+    SPLIT_ENTRIES_MIN = 1000,
+    ENTRIES_PER_RECENT_CHANGE = 64,
     NAMES_FILE_MAX = SLICE_MACHINES_MAX * 64,
     ENDED_KEPT_MS = 7 * 24 * 3600 * 1000,
 };
@@ -23,6 +26,8 @@ enum {
 static const char names_file[] = "cordons";
 static const struct record_format format = {
     .name = "machine-ledger", .magic = "flyledg1", .event = "ledger.not_read"};
+static const struct record_format recent_format = {
+    .name = "machine-ledger-recent", .magic = "flyledr1", .event = "ledger.not_read"};
 
 Fly__V1__LedgerEntry ledger_entry_write(const struct ledger_entry *e)
 {
@@ -82,6 +87,17 @@ static bool has_expired(const struct ledger_entry *e, int64_t wall_ms)
            e->stamp < wall_ms - ENDED_KEPT_MS;
 }
 
+/* An ended entry must overrule the whole file's, so none of these expires. */
+static void merge_recent(struct ledger_store *s, const Fly__V1__LedgerReply *recent)
+{
+    for (size_t i = 0; i < recent->n_entries; i++) {
+        const struct ledger_entry e = ledger_entry_read(recent->entries[i]);
+        (void)ledger_merge(s->ledger, &e);
+    }
+}
+
+/* A ledger without its recent changes would open the machines that they have cordoned. It counts as
+ * lost instead, and the slice's log then supplies the cordons. */
 static void load_entries(struct ledger_store *s, const struct folder *folder, int64_t wall_ms)
 {
     Fly__V1__LedgerReply *all =
@@ -90,13 +106,26 @@ static void load_entries(struct ledger_store *s, const struct folder *folder, in
     if (all == NULL) {
         return;
     }
-    for (size_t i = 0; i < all->n_entries; i++) {
+    Fly__V1__LedgerReply *recent =
+        record_file_read_message(folder, &recent_format, &fly__v1__ledger_reply__descriptor);
+    const bool has_recent = recent != NULL && recent->epoch == all->epoch;
+    const bool is_lost = all->more && !has_recent;
+
+    if (is_lost) {
+        fly_log_error("ledger.not_read", F_STR("file", format.name),
+                      F_STR("error", "the file of its recent changes is missing or damaged"));
+    }
+    for (size_t i = 0; i < all->n_entries && !is_lost; i++) {
         const struct ledger_entry e = ledger_entry_read(all->entries[i]);
         if (!has_expired(&e, wall_ms)) {
             (void)ledger_merge(s->ledger, &e);
         }
     }
-    protobuf_c_message_free_unpacked(&all->base, NULL);
+    if (has_recent && recent->next > all->next) {
+        merge_recent(s, recent);
+    }
+    fly__v1__ledger_reply__free_unpacked(recent, NULL);
+    fly__v1__ledger_reply__free_unpacked(all, NULL);
 }
 
 static void load_names(struct ledger_store *s, const struct folder *folder, int64_t wall_ms)
@@ -131,41 +160,66 @@ void ledger_store_open(struct ledger_store *s, const struct folder *folder, uint
     s->saved = s->examined = ledger_version(s->ledger);
     s->saved_cordons = awaited_version(s->ledger);
     s->file = late_file_create(folder, format.name);
+    s->recent_file = late_file_create(folder, recent_format.name);
+    randombytes_buf(&s->epoch, sizeof s->epoch);
     if (slice != 0) {
         load_names(s, folder, wall_ms);
     }
 }
 
-/* Returns the number of entries. */
-static size_t save(struct ledger_store *s)
+/* Writes the changes after the version `base` into the second file, or with 0 the whole file.
+ * Returns the number of entries. */
+static size_t write_entries(struct ledger_store *s, uint64_t base)
 {
     const struct ledger *l = s->ledger;
     Fly__V1__LedgerReply all = FLY__V1__LEDGER_REPLY__INIT;
     size_t count = 1;
 
-    for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
-        count += ledger_is_stored(e, s->slice);
+    for (const struct ledger_entry *e = ledger_after(l, base); e != NULL; e = ledger_next(l, e)) {
+        count++;
     }
     Fly__V1__LedgerEntry *entries = calloc(count, sizeof *entries);
     all.entries = calloc(count, sizeof(Fly__V1__LedgerEntry *));
     FLY_CHECK(entries != NULL && all.entries != NULL);
-    for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
-        if (ledger_is_stored(e, s->slice)) {
+    for (const struct ledger_entry *e = ledger_after(l, base); e != NULL; e = ledger_next(l, e)) {
+        if (base != 0 || ledger_is_stored(e, s->slice)) {
             entries[all.n_entries] = ledger_entry_write(e);
             all.entries[all.n_entries] = &entries[all.n_entries];
             all.n_entries++;
         }
     }
+    all.epoch = s->epoch;
+    all.next = ledger_version(l);
+    all.more = base == 0 && s->relies_on_recent;
+    record_file_put_message(base != 0 ? s->recent_file : s->file,
+                            base != 0 ? &recent_format : &format, &all.base, all.next);
+    free(all.entries);
+    free(entries);
+    return all.n_entries;
+}
+
+/* Returns the number of entries. The second file is enough only once the whole file says that it
+ * exists, or nobody would notice its loss. */
+static size_t save(struct ledger_store *s)
+{
+    const struct ledger *l = s->ledger;
+    const uint64_t base = late_file_durable(s->file);
+    const bool splits = s->may_split && base != 0 && s->whole_count >= SPLIT_ENTRIES_MIN &&
+                        ledger_version(l) - base <= s->whole_count / ENTRIES_PER_RECENT_CHANGE;
+    size_t count = splits ? write_entries(s, base) : 0;
+
+    s->has_split |= splits;
+    if (!splits || !s->relies_on_recent) {
+        s->relies_on_recent = s->may_split && late_file_durable(s->recent_file) != 0;
+        count = s->whole_count = write_entries(s, 0);
+    }
     s->has_urgent_news = false;
     s->saved = ledger_version(l);
-    record_file_put_message(s->file, &format, &all.base, s->saved);
     if (s->saved_cordons != awaited_version(l)) {
         s->saved_cordons = awaited_version(l);
         s->awaited = s->saved;
     }
-    free(all.entries);
-    free(entries);
-    return all.n_entries;
+    return count;
 }
 
 int64_t ledger_store_deadline(const struct ledger_store *s)
@@ -217,7 +271,8 @@ void ledger_store_turn(struct ledger_store *s, int64_t now_ms)
 bool ledger_store_has_cordons(const struct ledger_store *s)
 {
     return s->file == NULL || (s->saved_cordons == awaited_version(s->ledger) &&
-                               late_file_durable(s->file) >= s->awaited);
+                               (late_file_durable(s->file) >= s->awaited ||
+                                late_file_durable(s->recent_file) >= s->awaited));
 }
 
 void ledger_store_migrate(struct ledger_store *s)
@@ -235,9 +290,11 @@ void ledger_store_migrate(struct ledger_store *s)
 
 void ledger_store_close(struct ledger_store *s)
 {
-    if (ledger_store_deadline(s) != INT64_MAX) {
+    s->may_split = false; /* a stopped node has its ledger in one file */
+    if (ledger_store_deadline(s) != INT64_MAX || s->has_split) {
         (void)save(s);
     }
+    late_file_destroy(s->recent_file);
     late_file_destroy(s->file);
     ledger_destroy(s->ledger);
 }

@@ -1,6 +1,9 @@
 /*
  * ledger_store - keeps this node's ledger in its state directory, and converts its entries.
  *
+ * One file has the whole ledger. While few entries of a large ledger have changed since that file
+ * was written, the store writes only those, into a second file. Both files are replaced atomically.
+ *
  * Releases up to 0.19.0 stored the names of cordoned machines in the file `cordons`. At a start,
  * the store adds those that the ledger lacks.
  */
@@ -15,6 +18,12 @@ struct ledger_store {
     struct ledger *ledger;
     uint32_t slice;
     struct late_file *file;            /* NULL: the node has no state directory */
+    struct late_file *recent_file;     /* likewise */
+    bool may_split;                    /* the caller sets it once every release reads both files */
+    bool has_split;                    /* this process has written the second file */
+    bool relies_on_recent;             /* the whole file says that it needs the second one */
+    uint64_t epoch;                    /* tells this process's files from older ones */
+    size_t whole_count;                /* the entries in the whole file */
     const struct folder *names_folder; /* NULL: the file `cordons` does not exist */
     uint64_t saved;                    /* the version that the writer has got */
     uint64_t saved_cordons;            /* the version of cordons and volumes at that time */

@@ -248,6 +248,7 @@ static void create(struct front *f)
 
 static void turn(struct front *f, struct owner_now now)
 {
+    sync_of(f)->store.may_split = front_allows(f, CHANGE_RECENT_LEDGER);
     ledger_store_turn(&sync_of(f)->store, now.boot_ms);
     if (front_allows(f, CHANGE_CORDONS_FILE)) {
         ledger_store_migrate(&sync_of(f)->store);

@@ -505,10 +505,11 @@ static void set_cordons(struct node_dash *d, const struct ledger *l)
 {
     struct dash_cordons cordons = {.count = 0};
     size_t room = 0;
+    size_t cursor = 0;
 
     d->cordons_version = cordons_version(l);
-    for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
-        if (e->ended || e->note.author[0] == '\0') {
+    for (const struct ledger_entry *e; (e = ledger_next_authored(l, &cursor)) != NULL;) {
+        if (e->ended) {
             continue;
         }
         const struct cordon_note note = cordons_note(l, e->slice, e->machine.name);

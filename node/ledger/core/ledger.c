@@ -26,7 +26,8 @@ struct item {
 /* A sweep finds a slice's entries without touching those of the other slices. */
 struct holder {
     struct item *item;
-    uint32_t kind;
+    uint16_t kind;
+    bool has_author;
     uint32_t slice;
 };
 
@@ -188,7 +189,7 @@ static struct item *store(struct ledger *l, uint32_t place, const struct ledger_
     if (e->machine.address[0] != '\0') {
         index_add(&l->by_address, hash(e->kind, e->machine.address), place);
     }
-    l->items[place] = (struct holder){item, e->kind, e->slice};
+    l->items[place] = (struct holder){item, (uint16_t)e->kind, e->note.author[0] != '\0', e->slice};
     fly_list_append(&l->changes, &item->link);
     item->version = l->kind_versions[e->kind] = ++l->version;
     return item;
@@ -329,6 +330,17 @@ const struct ledger_entry *ledger_after(const struct ledger *l, uint64_t version
 const struct ledger_entry *ledger_next(const struct ledger *l, const struct ledger_entry *entry)
 {
     return entry_at(l, ((const struct item *)entry)->link.next);
+}
+
+const struct ledger_entry *ledger_next_authored(const struct ledger *l, size_t *cursor)
+{
+    for (size_t i = *cursor; i < l->count; i++) {
+        if (l->items[i].has_author) {
+            *cursor = i + 1;
+            return &l->items[i].item->entry;
+        }
+    }
+    return NULL;
 }
 
 const struct ledger_entry *ledger_find(const struct ledger *l, enum ledger_kind kind,

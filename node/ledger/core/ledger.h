@@ -11,6 +11,7 @@
 #define FLY_NODE_LEDGER_CORE_LEDGER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "proto/model/cordon_note.h"
@@ -129,6 +130,8 @@ bool ledger_entry_is_from(const struct ledger_entry *entry, uint64_t source);
 /* These two list the entries after a version in the order of their changes, ended ones too. */
 const struct ledger_entry *ledger_after(const struct ledger *l, uint64_t version);
 const struct ledger_entry *ledger_next(const struct ledger *l, const struct ledger_entry *entry);
+/* Lists the entries that have an author, in no order. *cursor starts at 0. */
+const struct ledger_entry *ledger_next_authored(const struct ledger *l, size_t *cursor);
 /* NULL: there is no such entry, or it has ended. Facts about a whole slice have the name "". */
 const struct ledger_entry *ledger_find(const struct ledger *l, enum ledger_kind kind,
                                        uint32_t slice, const char *name);

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "node/ledger/ledger_store.h"
+#include "node/statedir/late_file.h"
 
 enum { OWN = 1, OTHER = 2, ROWS = 5000, STEP_MS = 100 };
 
@@ -106,12 +107,145 @@ static void test_file_omits_the_machines_that_left_other_slices(void **state)
     ledger_store_close(&store);
 }
 
+/* --- the second file --- */
+
+static const char whole[] = "machine-ledger";
+static const char recent[] = "machine-ledger-recent";
+
+static bool is_written(const struct late_file *file)
+{
+    return late_file_durable(file) == store.saved;
+}
+
+static void await_disk(void)
+{
+    const bool relied = store.relies_on_recent;
+
+    now_ms += 60000;
+    ledger_store_turn(&store, now_ms);
+    while (relied
+               ? !is_written(store.file) && !is_written(store.recent_file)
+               : !is_written(store.file) || (store.has_split && !is_written(store.recent_file))) {
+        (void)usleep(1000);
+    }
+    assert_true(ledger_store_has_cordons(&store));
+}
+
+static void open_large(bool may_split)
+{
+    (void)unlinkat(folder.fd, whole, 0);
+    (void)unlinkat(folder.fd, recent, 0);
+    ledger_store_open(&store, &folder, OWN, now_ms);
+    store.may_split = may_split;
+    for (uint32_t i = 0; i < ROWS; i++) {
+        put(LEDGER_MACHINE, OTHER, i, false);
+    }
+    put(LEDGER_FENCE, OWN, 0, false);
+    for (uint32_t i = 0; i < 3; i++) {
+        await_disk();
+        put(LEDGER_CORDON, OWN, i, false);
+    }
+}
+
+static void crash(void)
+{
+    late_file_destroy(store.recent_file);
+    late_file_destroy(store.file);
+    ledger_destroy(store.ledger);
+}
+
+static unsigned count_live(enum ledger_kind kind)
+{
+    const struct ledger *l = store.ledger;
+    unsigned count = 0;
+
+    for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
+        count += e->kind == kind && !e->ended;
+    }
+    return count;
+}
+
+static void test_few_changes_survive_in_the_second_file(void **state)
+{
+    (void)state;
+    open_large(true);
+    const uint64_t before = late_file_durable(store.file);
+    put(LEDGER_CORDON, OWN, 0, true);
+    put(LEDGER_MACHINE, OTHER, 0, true);
+    put(LEDGER_FENCE, OWN, 0, true);
+    await_disk();
+    assert_int_equal(late_file_durable(store.file), before);
+    crash();
+    now_ms += INT64_C(30) * 86400000; /* an ended fence has expired by then */
+    ledger_store_open(&store, &folder, OWN, now_ms);
+    assert_int_equal(count_live(LEDGER_CORDON), 2);
+    assert_int_equal(count_live(LEDGER_MACHINE), ROWS - 1);
+    assert_int_equal(count_live(LEDGER_FENCE), 0);
+    ledger_store_close(&store);
+}
+
+static void test_outdated_second_file_is_ignored(void **state)
+{
+    (void)state;
+    open_large(true);
+    put(LEDGER_MACHINE, OTHER, 0, false);
+    await_disk();
+    for (uint32_t i = 0; i < ROWS / 2; i++) {
+        put(LEDGER_MACHINE, OTHER, i, true);
+    }
+    await_disk();
+    crash();
+    for (int start = 0; start < 2; start++) {
+        ledger_store_open(&store, &folder, OWN, now_ms);
+        assert_int_equal(count_live(LEDGER_MACHINE), ROWS / 2);
+        put(LEDGER_CORDON, OWN, 0, false);
+        ledger_store_close(&store);
+    }
+}
+
+static void test_half_a_ledger_counts_as_lost(void **state)
+{
+    const char *const files[] = {whole, recent};
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        open_large(true);
+        await_disk();
+        crash();
+        assert_int_equal(unlinkat(folder.fd, files[i], 0), 0);
+        ledger_store_open(&store, &folder, OWN, now_ms);
+        assert_null(ledger_after(store.ledger, 0));
+        ledger_store_close(&store);
+    }
+}
+
+static void test_one_file_serves_after_a_stop_and_before_the_gate(void **state)
+{
+    (void)state;
+    open_large(true);
+    await_disk();
+    ledger_store_close(&store);
+    assert_int_equal(unlinkat(folder.fd, recent, 0), 0);
+    ledger_store_open(&store, &folder, OWN, now_ms);
+    assert_int_equal(count_live(LEDGER_CORDON), 3);
+    ledger_store_close(&store);
+
+    open_large(false);
+    await_disk();
+    crash();
+    assert_false(folder_has(&folder, recent));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_own_facts_are_written_each_second),
         cmocka_unit_test(test_new_host_is_written_within_a_second),
         cmocka_unit_test(test_file_omits_the_machines_that_left_other_slices),
+        cmocka_unit_test(test_few_changes_survive_in_the_second_file),
+        cmocka_unit_test(test_outdated_second_file_is_ignored),
+        cmocka_unit_test(test_half_a_ledger_counts_as_lost),
+        cmocka_unit_test(test_one_file_serves_after_a_stop_and_before_the_gate),
     };
 
     if (mkdtemp(dir) == NULL) {
