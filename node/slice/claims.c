@@ -13,6 +13,9 @@
 
 enum { LOOKS_MAX = 4096 }; /* in one turn of the event loop */
 
+/* What the last review of a machine has found. */
+enum review { REVIEW_DUE, REVIEW_OPEN, REVIEW_CORDONED };
+
 struct aliases {
     struct duplicate_alias all[DUPLICATE_ALIASES_MAX];
     uint32_t count;
@@ -197,6 +200,7 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     };
     const enum duplicate_action action = decide(pass, r, identity, m, false);
 
+    pass->has_fenced |= was_open;
     if (must_close || !there->cordoned) {
         note_closure(r, slot, is_held, now);
     }
@@ -222,6 +226,22 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
         fly_log_warn("machine.twice", F_STR("machine", m.name),
                      F_STR("effect", "cordoned on this node, because another slice uses it too"));
         reconcile_change(r, slot, OWNER_MACHINE_CORDON, now);
+    }
+}
+
+/* An admin's cordon reaches the log after the ledger, and perhaps after the machine's review. */
+static void visit_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,
+                       struct owner_now now)
+{
+    const enum review state =
+        slice_machine_at(reconcile_state(r), slot)->cordoned ? REVIEW_CORDONED : REVIEW_OPEN;
+    const bool was_pending = pass->pending;
+
+    if (!pass->is_partial || r->reviews[slot] != state) {
+        pass->pending = false;
+        review_slot(pass, r, slot, now);
+        r->reviews[slot] = (uint8_t)(pass->pending ? REVIEW_DUE : state);
+        pass->pending |= was_pending;
     }
 }
 
@@ -275,14 +295,64 @@ bool claims_step(struct claims_pass *pass, struct reconcile *r, struct owner_now
     pass->awaits_file = !r->terms.current && cluster_has_file(&r->terms);
     for (uint32_t i = 0; i < LOOKS_MAX && r->waiting < RECONCILE_WAITING_MAX; i++) {
         if (pass->next_row == 0 && pass->next_slot < slice_machine_slots(reconcile_state(r))) {
-            review_slot(pass, r, pass->next_slot++, now);
-        } else if (pass->next_row < r->inventory->machine_count) {
+            visit_slot(pass, r, pass->next_slot++, now);
+        } else if (!pass->is_partial && pass->next_row < r->inventory->machine_count) {
             review_row(pass, r, pass->next_row++, now);
         } else {
             return r->waiting == 0;
         }
     }
     return false;
+}
+
+/* --- partial passes --- */
+
+struct selection {
+    struct reconcile *reconcile;
+    bool has_row; /* a cordon concerns a row whose machine is not in the slice */
+};
+
+static bool select_machine(struct reconcile *r, const char *name)
+{
+    const uint32_t slot = slice_machine_find(reconcile_state(r), name);
+
+    if (slot != SLICE_NONE) {
+        r->reviews[slot] = REVIEW_DUE;
+    }
+    return slot != SLICE_NONE;
+}
+
+static void select_related(void *user, const struct ledger_entry *e, bool by_address)
+{
+    struct selection *s = user;
+
+    (void)by_address;
+    if (!e->ended && e->slice == s->reconcile->slice) {
+        s->has_row |= !select_machine(s->reconcile, e->machine.name);
+    }
+}
+
+/* A cordon holds for a name and for an address. Another slice's copy of a machine matters too, but
+ * a machine with such a rival stays due. */
+bool claims_select(struct reconcile *r, uint64_t version)
+{
+    const struct ledger *l = r->terms.ledger;
+    struct selection s = {.reconcile = r};
+
+    for (const struct ledger_entry *e = ledger_after(l, version); e != NULL && !s.has_row;
+         e = ledger_next(l, e)) {
+        if (e->kind != LEDGER_CORDON) {
+            return false;
+        }
+        (void)select_machine(r, e->machine.name);
+        ledger_search(l, LEDGER_MACHINE, e->machine, select_related, &s);
+    }
+    return !s.has_row;
+}
+
+bool claims_is_selected(const struct reconcile *r, uint32_t slot)
+{
+    return r->reviews[slot] == REVIEW_DUE;
 }
 
 /* --- an admin's cordon of a claim --- */

@@ -3,6 +3,7 @@
  *
  * A pass asks node/cluster/core/catalog/duplicate.h about every machine of the slice, and then
  * about every row that the slice lacks. Because of that order, a pass never opens its own claims.
+ * A partial pass asks only about the machines that cordons have affected since their last review.
  * Passes run between the rounds of reconcile.h, and make their changes through it. Pure, but logs.
  */
 #ifndef FLY_NODE_SLICE_CLAIMS_H
@@ -20,11 +21,12 @@ struct claims_waiting {
     uint32_t rival;           /* of the first */
 };
 
-/* The caller sets the first three members, and zeroes the rest. */
+/* The caller sets the first four members, and zeroes the rest. */
 struct claims_pass {
     struct duplicate_view view;
     struct moves moves;
     bool misses_peers; /* some have joined since the round, and may get the rows that it lacks */
+    bool is_partial;
 
     uint32_t next_slot;
     size_t next_row;
@@ -34,7 +36,13 @@ struct claims_pass {
     bool needs_round; /* a machine can now take its row's name or size */
     bool is_outdated; /* a row may belong to another peer by now, so a round precedes its claim */
     bool pending;     /* another pass may act even if no machine comes or goes */
+    bool has_fenced;  /* a machine has LEDGER_WAS_OPEN, which its opening changes in the ledger */
 };
+
+/* Selects the machines of a partial pass by the ledger's changes after this version. False: the
+ * changes need a whole pass. */
+bool claims_select(struct reconcile *r, uint64_t version);
+bool claims_is_selected(const struct reconcile *r, uint32_t slot);
 
 /* Does a bounded part of the pass. True: the pass is over, and all its changes were answered. The
  * slice must have an owner. */

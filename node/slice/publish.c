@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "node/ledger/core/cordons.h"
-#include "node/slice/moves.h"
+#include "node/slice/claims.h"
 
 enum { UNOWNED_NAMES_MAX = 8 };
 /* The flags of LEDGER_PEER, which are stored and sent. Without the first two, its past is unknown.
@@ -177,6 +177,18 @@ void publish_machines(struct ledger *l, const struct reconcile *r, const struct 
     ledger_sweep(l, LEDGER_WAITING_ROW, r->slice, r->terms.current ? 0 : LEDGER_OF_CLUSTER,
                  wall_ms);
     ledger_sweep(l, LEDGER_MACHINE, r->slice, r->terms.current ? 0 : LEDGER_OF_CLUSTER, wall_ms);
+}
+
+void publish_cordons(struct ledger *l, const struct reconcile *r)
+{
+    const struct slice_state *s = reconcile_state(r);
+
+    for (uint32_t slot = 0, count = slice_machine_slots(s); slot < count; slot++) {
+        const char *name = claims_is_selected(r, slot) ? slice_machine_at(s, slot)->name : "";
+        if (name[0] != '\0' && ledger_find(l, LEDGER_MACHINE, r->slice, name) != NULL) {
+            cordons_follow(l, r->slice, name);
+        }
+    }
 }
 
 bool publish_never_hosted(const struct ledger *l, uint32_t slice)

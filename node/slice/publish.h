@@ -16,6 +16,8 @@
  */
 void publish_machines(struct ledger *l, const struct reconcile *r, const struct catalog *catalog,
                       bool settled, bool awaits_joins, int64_t wall_ms);
+/* What remains of that before a partial pass. */
+void publish_cordons(struct ledger *l, const struct reconcile *r);
 /* States the peer itself, and the rows that its options give it. */
 void publish_peer(struct ledger *l, const struct reconcile *r, bool has_host_data, int64_t wall_ms);
 /* States the first few unowned rows. The catalog has the machines of peers that keep no ledger. */

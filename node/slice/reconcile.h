@@ -87,6 +87,7 @@ struct reconcile {
     size_t next_machine;                 /* of the inventory */
     uint8_t marks[SLICE_MACHINES_MAX];   /* by slot: enum reconcile_mark */
     uint32_t places[SLICE_MACHINES_MAX]; /* by slot: its row's place + 1; 0: it has none */
+    uint8_t reviews[SLICE_MACHINES_MAX]; /* by slot: claims.c's enum review */
     bool barred[INVENTORY_MACHINES_MAX]; /* by place: the row must not be added */
     uint32_t waiting;                    /* calls not answered yet */
     uint32_t changes;                    /* that have succeeded */

@@ -160,6 +160,14 @@ static bool has_news(const struct rounds *a)
            a->published != ledger_version(ledger_of(a));
 }
 
+/* Whether only cordons have changed since a pass with this view found everything in order. */
+static bool allows_partial_pass(const struct rounds *a, struct duplicate_view before)
+{
+    return a->is_settled && a->published != 0 && a->report_ms == 0 && !a->awaits_joins &&
+           !a->misses_peers && before.fresh && a->pass.view.fresh && before.heard &&
+           a->pass.view.heard && a->layout == catalog_layout_version(a->node->catalog);
+}
+
 static void begin_pass(struct rounds *a, struct owner_now now)
 {
     const struct other_slices others = survey(a, now.boot_ms);
@@ -171,14 +179,21 @@ static void begin_pass(struct rounds *a, struct owner_now now)
                                             .fresh = others.complete && others.unread == 0},
                                    .misses_peers = a->misses_peers};
     a->awaits_joins = a->sources.file != 0 && now.boot_ms < a->joins.until_ms;
-    a->pass.moves = a->awaits_joins ? (struct moves){.peers = &a->peers}
-                                    : moves_plan(a->reconcile, &a->peers, a->node->catalog);
-    if (a->published == 0 || has_news(a) || before.fresh != a->pass.view.fresh ||
-        before.heard != a->pass.view.heard) {
+    a->pass.is_partial =
+        allows_partial_pass(a, before) && claims_select(a->reconcile, a->published);
+    a->pass.moves = a->awaits_joins || a->pass.is_partial
+                        ? (struct moves){.peers = &a->peers}
+                        : moves_plan(a->reconcile, &a->peers, a->node->catalog);
+    if (a->pass.is_partial) {
+        a->published = ledger_version(ledger_of(a)); /* a repeated cordon may select others */
+        publish_cordons(ledger_of(a), a->reconcile);
+    } else if (a->published == 0 || has_news(a) || before.fresh != a->pass.view.fresh ||
+               before.heard != a->pass.view.heard) {
         publish(a, now.wall_ms);
     }
     a->silent = others.unheard != 0 ? others.unheard : others.unread;
     a->version = catalog_version(a->node->catalog);
+    a->layout = catalog_layout_version(a->node->catalog);
     a->changes = a->reconcile->changes;
     a->state = ROUNDS_PASS;
 }
@@ -245,6 +260,9 @@ static void end_pass(struct rounds *a, struct owner_now now)
 
     if (!is_own(a) && !r->interrupted) {
         offer(a, now.wall_ms);
+    }
+    if (!a->pass.is_partial) {
+        a->is_settled = !a->pass.pending && !a->pass.has_fenced;
     }
     if (a->pass.claimed) {
         refresh(a);
@@ -392,6 +410,7 @@ void rounds_new_owner(struct rounds *a, bool is_shared)
 {
     a->reconcile->interrupted |= a->state == ROUNDS_ROUND || a->reconcile->waiting > 0;
     a->reconcile->waiting = 0;
+    a->is_settled = false;
     /* A stand-in may have changed the machines, even by a file that this node has not seen yet. */
     if (a->has_applied && is_shared &&
         (a->node->hooks->file(a->node->user).version != 0 ||

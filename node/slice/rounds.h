@@ -101,6 +101,8 @@ struct rounds {
     int64_t report_ms; /* the round's result is logged by then; 0: it has been */
     struct claims_pass pass;
     uint64_t version; /* of the catalog when the pass began */
+    uint64_t layout;  /* likewise catalog_layout_version */
+    bool is_settled;  /* the last whole pass has left nothing to do */
     uint32_t changes; /* reconcile's count at that time */
     uint32_t silent;  /* a slice that had not answered by then */
 

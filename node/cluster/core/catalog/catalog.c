@@ -350,6 +350,7 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
     } else if (e->type == EVENT_MACHINE_CORDONED || e->type == EVENT_MACHINE_UNCORDONED) {
         m->cordoned = e->type == EVENT_MACHINE_CORDONED;
         c->version++;
+        c->cordon_events++;
     }
     m->cores_free = e->machine_cores_free;
     m->extra_millicores_free = e->machine_extra_millicores_free;
@@ -567,4 +568,9 @@ bool catalog_is_stood_in(const struct catalog *c, uint32_t slice, const char *na
 uint64_t catalog_version(const struct catalog *c)
 {
     return c->version;
+}
+
+uint64_t catalog_layout_version(const struct catalog *c)
+{
+    return c->version - c->cordon_events;
 }

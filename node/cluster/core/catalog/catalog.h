@@ -230,6 +230,8 @@ bool catalog_may_have_teams(const struct catalog *c);
 /* Moves on whenever a machine comes, goes, is cordoned or uncordoned, or a slice goes, or tells
  * another time of founding. */
 uint64_t catalog_version(const struct catalog *c);
+/* The same, but an event that cordons or uncordons a machine does not count. */
+uint64_t catalog_layout_version(const struct catalog *c);
 
 /* Slices with machines in the region that may be placed on, each once, at most out_max (≤
  * CATALOG_CANDIDATES_MAX); those of fresh state first. O(slices there * log machines). */

@@ -115,6 +115,7 @@ struct catalog {
     struct label_index *label_index; /* of the machines in the tree */
     struct team_sets *team_sets;     /* their sections there */
     uint64_t version;
+    uint64_t cordon_events; /* of its steps */
     uint64_t layout;
     uint64_t change_count;
     uint32_t changes[CATALOG_CHANGES_KEPT]; /* a ring of places */
