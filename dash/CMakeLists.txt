@@ -4,7 +4,7 @@ option(FLY_UI "the dashboard's pages stand in the program" ON)
 set(FLY_UI_DIR ${CMAKE_CURRENT_SOURCE_DIR}/web/dist CACHE PATH "built pages: manifest.txt and *.gz")
 
 fly_library(fly_dash_core GLOB core/*.c LINK fly_wire PkgConfig::MSGPACK)
-fly_library(fly_dash GLOB *.c api/*.c http/*.c live/*.c LINK fly_dash_core fly_client fly_rpc PkgConfig::UV
+fly_library(fly_dash GLOB *.c api/*.c api/sharing/*.c http/*.c live/*.c LINK fly_dash_core fly_client fly_rpc PkgConfig::UV
     PkgConfig::JANSSON PkgConfig::LWS PkgConfig::ZLIB PkgConfig::SODIUM PkgConfig::SSL PkgConfig::MSGPACK m)
 # The app platform's routes. The node plugs them in.
 fly_library(fly_dash_platform GLOB platform/*.c platform/*/*.c LINK fly_dash)

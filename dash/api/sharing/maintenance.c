@@ -1,4 +1,4 @@
-#include "dash/api/maintenance.h"
+#include "dash/api/sharing/maintenance.h"
 
 #include <stdlib.h>
 

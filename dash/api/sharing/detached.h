@@ -1,6 +1,6 @@
 /* detached - the routes for detached waiters, and for the notices of reservations. */
-#ifndef FLY_DASH_API_DETACHED_H
-#define FLY_DASH_API_DETACHED_H
+#ifndef FLY_DASH_API_SHARING_DETACHED_H
+#define FLY_DASH_API_SHARING_DETACHED_H
 
 #include "dash/api/api_internal.h"
 

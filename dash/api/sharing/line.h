@@ -1,6 +1,6 @@
 /* line - the routes of the line of launches that wait for room. */
-#ifndef FLY_DASH_API_LINE_H
-#define FLY_DASH_API_LINE_H
+#ifndef FLY_DASH_API_SHARING_LINE_H
+#define FLY_DASH_API_SHARING_LINE_H
 
 #include "dash/api/api_internal.h"
 

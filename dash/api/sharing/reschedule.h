@@ -1,6 +1,6 @@
 /* reschedule - POST /v1/bookings/{id}/reschedule */
-#ifndef FLY_DASH_API_RESCHEDULE_H
-#define FLY_DASH_API_RESCHEDULE_H
+#ifndef FLY_DASH_API_SHARING_RESCHEDULE_H
+#define FLY_DASH_API_SHARING_RESCHEDULE_H
 
 #include "dash/api/api_internal.h"
 

@@ -1,4 +1,4 @@
-#include "dash/api/reschedule.h"
+#include "dash/api/sharing/reschedule.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "dash/api/lane.h"
+#include "dash/api/sharing/lane.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "dash/api/vm_access.h"
+#include "dash/api/sharing/vm_access.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* vm_access - the routes for the guests and the offer of a reservation. */
-#ifndef FLY_DASH_API_VM_ACCESS_H
-#define FLY_DASH_API_VM_ACCESS_H
+#ifndef FLY_DASH_API_SHARING_VM_ACCESS_H
+#define FLY_DASH_API_SHARING_VM_ACCESS_H
 
 #include "dash/api/api_internal.h"
 

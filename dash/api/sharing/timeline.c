@@ -1,13 +1,13 @@
-#include "dash/api/timeline.h"
+#include "dash/api/sharing/timeline.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/lib/output/shape.h"
-#include "dash/api/holdings.h"
-#include "dash/api/lane.h"
 #include "dash/api/machine_search.h"
 #include "dash/api/reading.h"
+#include "dash/api/sharing/holdings.h"
+#include "dash/api/sharing/lane.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -1,6 +1,6 @@
 /* lane - one machine of the timeline, as the rule of proto/model/placing.h judges it for a user. */
-#ifndef FLY_DASH_API_LANE_H
-#define FLY_DASH_API_LANE_H
+#ifndef FLY_DASH_API_SHARING_LANE_H
+#define FLY_DASH_API_SHARING_LANE_H
 
 #include "client/lib/holdings.h"
 #include "dash/api/machine_page.h"

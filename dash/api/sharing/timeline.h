@@ -4,8 +4,8 @@
  *
  * The picture chooses the machines, so the slices are asked only about those of the answer.
  */
-#ifndef FLY_DASH_API_TIMELINE_H
-#define FLY_DASH_API_TIMELINE_H
+#ifndef FLY_DASH_API_SHARING_TIMELINE_H
+#define FLY_DASH_API_SHARING_TIMELINE_H
 
 #include "dash/api/api_internal.h"
 

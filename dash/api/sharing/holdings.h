@@ -1,6 +1,6 @@
 /* holdings - GET /v1/holdings: what a user, a machine or a node has. */
-#ifndef FLY_DASH_API_HOLDINGS_H
-#define FLY_DASH_API_HOLDINGS_H
+#ifndef FLY_DASH_API_SHARING_HOLDINGS_H
+#define FLY_DASH_API_SHARING_HOLDINGS_H
 
 #include "client/lib/holdings.h"
 #include "dash/api/api_internal.h"

@@ -1,4 +1,4 @@
-#include "dash/api/holdings.h"
+#include "dash/api/sharing/holdings.h"
 
 #include <string.h>
 

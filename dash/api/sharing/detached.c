@@ -1,4 +1,4 @@
-#include "dash/api/detached.h"
+#include "dash/api/sharing/detached.h"
 
 #include <string.h>
 #include <sys/random.h>

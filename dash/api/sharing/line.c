@@ -1,4 +1,4 @@
-#include "dash/api/line.h"
+#include "dash/api/sharing/line.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* maintenance - the route that plans a maintenance, or carries it out. */
-#ifndef FLY_DASH_API_MAINTENANCE_H
-#define FLY_DASH_API_MAINTENANCE_H
+#ifndef FLY_DASH_API_SHARING_MAINTENANCE_H
+#define FLY_DASH_API_SHARING_MAINTENANCE_H
 
 #include "dash/api/api_internal.h"
 
