@@ -27,7 +27,13 @@ static void found(struct front *f, const struct front_request *in, const struct 
         .kind = OWNER_ACCESS, .vm = vm->id, .access = (enum access_change)q->change};
 
     (void)fly_copy_string(c.name, sizeof c.name, q->user);
-    if (front_may_use(in, vm)) {
+    if (!front_may_use(in, vm)) {
+        return;
+    }
+    if (!takes_away(q) && token_book_has_removed(f->config.gate.book, q->user)) {
+        front_refuse(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                     "an admin can invite the user again", "the user %s was removed", q->user);
+    } else {
         front_change_begin(f, in->call, &c, in->now);
     }
 }
@@ -42,9 +48,6 @@ static void change_access(struct front *f, const struct front_request *in)
                         access_request_ok((enum access_change)q->change, "any")
                             ? "a user's name has 1 to 63 of a-z, 0-9 and -"
                             : "the change must be ALLOWED, DISALLOWED, OFFERED or WITHDRAWN");
-    } else if (!takes_away(q) && token_book_has_removed(f->config.gate.book, q->user)) {
-        front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                        "an admin can invite the user again", "the user %s was removed", q->user);
     } else if (front_requires(f, in->call, CHANGE_GUESTS)) {
         front_look_up(f, in->call, found, q->vm, NULL, in->now);
     }

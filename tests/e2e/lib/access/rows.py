@@ -286,14 +286,14 @@ app("GET /logs", SHARED, "shop")
 for verb in "stop", "start", "restart":
     http("POST /v1/vms/{id}/" + verb, SHARED, "/v1/vms/{vm}/" + verb)
 rpc("Edge/Extend", OWNER, {"vm": "{vm}", "ttl_s": 60}, unmet="runs a program")
-rpc("Edge/ChangeAccess", OWNER, {"vm": "{vm}", "change": "ACCESS_CHANGE_ALLOWED", "user": "somebody"},
+rpc("Edge/ChangeAccess", OWNER, {"vm": "{vm}", "change": "ACCESS_CHANGE_ALLOWED", "user": "visitor"},
     unmet="not a reservation")
 rpc("Edge/Lease", OWNER, {"vm": "{vm}", "lease_s": 60}, unmet="runs a program")
 rpc("Edge/Lease", OWNER, {"vm": "{vm}", "release": True}, unmet="not held")
 http("POST /v1/vms/{id}/extend", OWNER, "/v1/vms/{vm}/extend", {"ttl": 60}, unmet="runs a program")
 for verb in "PUT", "DELETE":
-    http(verb + " /v1/vms/{id}/guests/{user}", OWNER, "/v1/vms/{vm}/guests/somebody", unmet="not a reservation")
-http("PUT /v1/vms/{id}/offer", OWNER, "/v1/vms/{vm}/offer", {"user": "somebody"}, unmet="not a reservation")
+    http(verb + " /v1/vms/{id}/guests/{user}", OWNER, "/v1/vms/{vm}/guests/visitor", unmet="not a reservation")
+http("PUT /v1/vms/{id}/offer", OWNER, "/v1/vms/{vm}/offer", {"user": "visitor"}, unmet="not a reservation")
 http("DELETE /v1/vms/{id}/offer", OWNER, "/v1/vms/{vm}/offer", unmet="not a reservation")
 http("PUT /v1/vms/{id}/lease", OWNER, "/v1/vms/{vm}/lease", {"lease": 60}, unmet="runs a program")
 http("DELETE /v1/vms/{id}/lease", OWNER, "/v1/vms/{vm}/lease", unmet="not held")
