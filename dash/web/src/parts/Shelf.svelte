@@ -82,6 +82,7 @@
     {#if listed}
       {@render meter('Cores', machine.cores - machine.coresFree, machine.cores, `${Number((machine.cores - machine.coresFree).toFixed(3))} of ${machine.cores}`)}
       {@render meter('Memory', machine.memory - machine.memoryFree, machine.memory, `${bytes(machine.memory - machine.memoryFree)} of ${bytes(machine.memory)}`)}
+      {#if machine.devices > 0}{@render meter('Devices', machine.devices - machine.devicesFree, machine.devices, `${machine.devices - machine.devicesFree} of ${machine.devices}`)}{/if}
     {:else}
       {@render meter('CPU', host?.load, host?.cores, host ? `load ${host.load.toFixed(host.load < 10 ? 1 : 0)} on ${plural(host.cores, 'core')}` : '')}
       {@render meter('Memory', host ? host.memory - host.memoryFree : 0, host?.memory, host ? `${bytes(host.memory - host.memoryFree)} of ${bytes(host.memory)}` : '')}

@@ -291,6 +291,7 @@
   .detail {
     flex: 1;
     min-width: 0;
+    padding-block: var(--s1);
     overflow-wrap: anywhere;
     white-space: normal;
   }

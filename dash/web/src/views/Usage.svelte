@@ -177,6 +177,9 @@
     border-radius: 3px;
     background: var(--series-1);
   }
+  th.more {
+    white-space: normal;
+  }
   .value {
     width: 4rem;
   }
