@@ -259,7 +259,8 @@ static struct care_message *fill_cares(const struct front *f, const struct page 
     return cares;
 }
 
-static void fill_cordon(const struct page *page, uint32_t index, Fly__V1__Machine *out)
+static void fill_cordon(const struct front *f, const struct page *page, uint32_t index,
+                        Fly__V1__Machine *out)
 {
     const struct catalog_machine *m = &page->machines[index];
     const uint32_t slice = page->slices[index];
@@ -267,6 +268,9 @@ static void fill_cordon(const struct page *page, uint32_t index, Fly__V1__Machin
 
     out->own_cordon = m->cordoned && cordons_hold_own(page->ledger, slice, m->name);
     out->closed_by_restore = m->cordoned && cordons_await_opening(page->ledger, slice, m->name);
+    if (m->cordoned) {
+        out->cordon_keeper = front_cordon_keeper(f, slice, m->name);
+    }
     out->cordoned_by = (char *)note.author;
     out->cordon_reason = (char *)note.reason;
 }
@@ -300,10 +304,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].cordoned = m->cordoned;
         machines[i].of_cluster_file =
             (ledger_flags(front_ledger(f), page->slices[i], m->name) & LEDGER_OF_CLUSTER) != 0;
-        fill_cordon(page, i, &machines[i]);
-        if (m->cordoned) {
-            machines[i].cordon_keeper = front_cordon_keeper(f, page->slices[i], m->name);
-        }
+        fill_cordon(f, page, i, &machines[i]);
         machines[i].labels = (char *)labels_without_teams(m->labels);
         machines[i].teams = teams_of_labels(m->labels, teams[i]);
         (void)fly_copy_string(addresses[i], sizeof addresses[i], m->address);
