@@ -91,10 +91,10 @@ export function nameText({ before, after }: RowChange): string {
 
 export const STAYING = 'A machine whose row is deleted or moved stays until nothing keeps it, and its bookings still start. Such machines have:'
 
-/** "3 rows added, 1 removed" */
+/** "3 machines added, 1 removed" */
 export function countsText(plan: Plan): string {
   const counts = (['added', 'changed', 'renamed', 'removed'] as const).filter((verb) => plan[verb] > 0)
-  return counts.map((verb, i) => `${i === 0 ? plural(plan[verb], 'row') : count(plan[verb])} ${verb}`).join(', ') || `${plural(plan.machines, 'row')} unchanged`
+  return counts.map((verb, i) => `${i === 0 ? plural(plan[verb], 'machine') : count(plan[verb])} ${verb}`).join(', ') || `${plural(plan.machines, 'machine')} unchanged`
 }
 
 export function waitingText({ row, waits_for: cause, machine, peer }: WaitingRow): string {
