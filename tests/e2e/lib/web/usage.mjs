@@ -34,8 +34,8 @@ try {
 
   now = 'the history has each author, each reason as text, and the death of a node'
   await one.goto(`${url}/history`)
-  await shows('tbody tr', /ada.*pi-3\s*cordoned\s*“a new card”/s)
-  await shows('tbody tr', /bob.*pi-4\s*cordoned/s)
+  await shows('tbody tr', /ada.*pi-3\s*was cordoned\s*“a new card”/s)
+  await shows('tbody tr', /bob.*pi-4\s*was cordoned/s)
   await shows('tbody tr', /destroyed\s*for benjamin-with-a-long-name, with gpu 0,1,2: “<b>repair<\/b>”/)
   await shows('tbody tr', 'Node b: stopped answering')
   await look('history')
