@@ -392,8 +392,12 @@ static void front_set(struct front *f, const struct front_request *in)
                         NULL, "%s", wrong);
         return;
     }
-    if (q->quota != NULL && !q->confirmed && !quota_devices_check(f, in->call, q->quota)) {
-        return;
+    if (q->quota != NULL && !q->confirmed) {
+        struct quota present;
+        (void)front_quota_of(f, note.value, &present);
+        if (!quota_devices_check(f, in->call, q->quota, &present.max.devices)) {
+            return;
+        }
     }
     const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);
     if (before != NULL && before->set_ms >= note.set_ms) { /* by a clock that was ahead */

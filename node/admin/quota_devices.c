@@ -3,8 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/admin/front_settings.h"
-#include "node/auth/auth.h"
 #include "node/placement/core/nearest.h"
 #include "node/server/absence.h"
 #include "proto/base/append.h"
@@ -78,18 +76,17 @@ static void refuse_unknown(struct rpc_call *call, const char *kind, const struct
     refusal_turn_away(call, &r);
 }
 
-bool quota_devices_check(const struct front *f, struct rpc_call *call, const Fly__V1__Quota *quota)
+bool quota_devices_check(const struct front *f, struct rpc_call *call, const Fly__V1__Quota *quota,
+                         const struct device_counts *present)
 {
     struct device_counts added = {.kind_count = 0};
     struct kinds kinds = {.count = 0};
     struct fly_error error;
-    struct quota present;
     struct refusal r;
 
     (void)device_counts_read(&added, quota->max != NULL ? quota->max->devices : "", &error);
-    (void)front_quota_of(f, quota->is_default ? TOKEN_DEFAULT_QUOTA : quota->subject, &present);
-    for (uint32_t i = 0; i < present.max.devices.kind_count; i++) {
-        device_counts_drop(&added, present.max.devices.kinds[i].name);
+    for (uint32_t i = 0; i < present->kind_count; i++) {
+        device_counts_drop(&added, present->kinds[i].name);
     }
     survey(f, &added, &kinds);
     if (added.kind_count > 0 && absence_unheard(f) != 0) {

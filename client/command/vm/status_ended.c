@@ -4,6 +4,7 @@
 
 #include "client/cli/print.h"
 #include "client/cli/vm_end.h"
+#include "client/lib/output/event_words.h"
 #include "client/lib/output/shape.h"
 
 /* Borrows the event's texts. */
@@ -37,7 +38,7 @@ static void put_json(const Fly__V1__Vm *vm, const Fly__V1__Event *event)
 
     if (event->end_cause != FLY__V1__END_CAUSE__END_CAUSE_UNKNOWN) {
         (void)json_object_set_new(object, "end_cause",
-                                  json_string(shape_end_cause(event->end_cause)));
+                                  json_string(end_cause_name(event->end_cause)));
     }
     if (event->by[0] != '\0') {
         (void)json_object_set_new(object, "ended_by", shape_text(event->by));

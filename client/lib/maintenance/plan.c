@@ -1,5 +1,4 @@
 /* plan - what stands between each machine and its maintenance. */
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,23 +11,6 @@
 #include "proto/model/placing.h"
 
 #define DEFAULT_NAME "maintenance"
-
-enum fly_status maintenance_fail(struct failure *failure, enum fly_status status,
-                                 Fly__V1__Reason reason, const char *hint, const char *format, ...)
-{
-    va_list args;
-
-    failure_fini(failure);
-    *failure = (struct failure){.status = status,
-                                .reason = reason,
-                                .retryable = status == FLY_UNAVAILABLE,
-                                .connected = true};
-    (void)fly_copy_string(failure->hint, sizeof failure->hint, hint);
-    va_start(args, format);
-    (void)vsnprintf(failure->message, sizeof failure->message, format, args);
-    va_end(args);
-    return status;
-}
 
 static void add(struct maintenance_list *list, const struct holding *holding)
 {

@@ -1,10 +1,28 @@
-/* words - a maintenance's obstacles as sentences, and its plan as JSON. */
+/* words - a maintenance's failures and obstacles as sentences, and its plan as JSON. */
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "client/lib/maintenance/parts.h"
 #include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
 #include "proto/model/care_wire.h"
+
+enum fly_status maintenance_fail(struct failure *failure, enum fly_status status,
+                                 Fly__V1__Reason reason, const char *hint, const char *format, ...)
+{
+    va_list args;
+
+    failure_fini(failure);
+    *failure = (struct failure){.status = status,
+                                .reason = reason,
+                                .retryable = status == FLY_UNAVAILABLE,
+                                .connected = true};
+    (void)fly_copy_string(failure->hint, sizeof failure->hint, hint);
+    va_start(args, format);
+    (void)vsnprintf(failure->message, sizeof failure->message, format, args);
+    va_end(args);
+    return status;
+}
 
 static const Fly__V1__Vm *find_in_the_way(const struct maintained_machine *m)
 {

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "client/lib/output/shape.h"
 #include "proto/base/check.h"
 
 enum event_kind event_kind_of_message(const Fly__V1__Event *e)
@@ -30,11 +29,27 @@ const char *event_words(const Fly__V1__Event *event)
     return event_kind_words(event_kind_of_message(event));
 }
 
+const char *end_cause_name(Fly__V1__EndCause cause)
+{
+    static const char *const names[] = {
+        [FLY__V1__END_CAUSE__END_CAUSE_UNKNOWN] = "",
+        [FLY__V1__END_CAUSE__END_CAUSE_EXPIRED] = "expired",
+        [FLY__V1__END_CAUSE__END_CAUSE_RELEASED] = "released",
+        [FLY__V1__END_CAUSE__END_CAUSE_LEASE_LOST] = "lease_lost",
+        [FLY__V1__END_CAUSE__END_CAUSE_DESTROYED] = "destroyed",
+        [FLY__V1__END_CAUSE__END_CAUSE_MISSED] = "missed",
+        [FLY__V1__END_CAUSE__END_CAUSE_TAKEN] = "taken",
+        [FLY__V1__END_CAUSE__END_CAUSE_MOVED] = "moved",
+    };
+
+    return (size_t)cause < FLY_ARRAY_COUNT(names) ? names[cause] : "";
+}
+
 const char *end_words(const Fly__V1__Event *event, char out[static END_WORDS_SIZE])
 {
     const char *cause = event->end_cause == FLY__V1__END_CAUSE__END_CAUSE_LEASE_LOST
                             ? "lease lost"
-                            : shape_end_cause(event->end_cause);
+                            : end_cause_name(event->end_cause);
     const char *by = cause[0] != '\0' ? event->by : "";
 
     (void)snprintf(out, END_WORDS_SIZE, "%s%s%.63s", cause, by[0] != '\0' ? " by " : "", by);

@@ -8,6 +8,8 @@
 
 enum { END_WORDS_SIZE = 96 };
 
+/* As in JSON, such as "lease_lost"; empty if the cause is not known. */
+const char *end_cause_name(Fly__V1__EndCause cause);
 enum event_kind event_kind_of_message(const Fly__V1__Event *event);
 /* "failed its cleaning" */
 const char *event_words(const Fly__V1__Event *event);

@@ -520,22 +520,6 @@ json_t *shape_vm(const Fly__V1__Vm *vm)
     return json_out_take_tree(&out);
 }
 
-const char *shape_end_cause(Fly__V1__EndCause cause)
-{
-    static const char *const names[] = {
-        [FLY__V1__END_CAUSE__END_CAUSE_UNKNOWN] = "",
-        [FLY__V1__END_CAUSE__END_CAUSE_EXPIRED] = "expired",
-        [FLY__V1__END_CAUSE__END_CAUSE_RELEASED] = "released",
-        [FLY__V1__END_CAUSE__END_CAUSE_LEASE_LOST] = "lease_lost",
-        [FLY__V1__END_CAUSE__END_CAUSE_DESTROYED] = "destroyed",
-        [FLY__V1__END_CAUSE__END_CAUSE_MISSED] = "missed",
-        [FLY__V1__END_CAUSE__END_CAUSE_TAKEN] = "taken",
-        [FLY__V1__END_CAUSE__END_CAUSE_MOVED] = "moved",
-    };
-
-    return (size_t)cause < FLY_ARRAY_COUNT(names) ? names[cause] : "";
-}
-
 static void put_event_tenure(struct json_out *out, const Fly__V1__Event *event)
 {
     json_out_bool(out, "reserved", true);
@@ -600,7 +584,7 @@ void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const ch
     json_out_text_if_any(out, "by", event->by);
     json_out_text_if_any(out, "cordon_reason", event->cordon_reason);
     json_out_text_if_any(out, "end_reason", event->end_reason);
-    json_out_text_if_any(out, "end_cause", shape_end_cause(event->end_cause));
+    json_out_text_if_any(out, "end_cause", end_cause_name(event->end_cause));
     json_out_text_if_any(out, "owner", event->owner);
     if (event->reserved) {
         put_event_tenure(out, event);

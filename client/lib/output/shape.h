@@ -45,8 +45,6 @@ json_t *shape_words(const char *list);
 /* cursor: where to resume after this event; NULL: not known, left out. */
 json_t *shape_event(const Fly__V1__Event *event, const char *cursor);
 void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const char *cursor);
-/* "expired", "released", "lease_lost" or "destroyed"; empty if the cause is not known. */
-const char *shape_end_cause(Fly__V1__EndCause cause);
 json_t *shape_member(const Fly__V1__Member *member);
 json_t *shape_slice(const Fly__V1__SliceInfo *slice);
 /* `state`: valid, expired, used or revoked, as the caller's clock has it. */
