@@ -59,16 +59,19 @@ static struct token_claims claims_of(const struct command *command)
 
 struct ended {
     const char *name;
+    int64_t booked_ms; /* when the first of the bookings was made */
     bool found;
 };
 
-/* A booking that was cancelled or moved has never been a reservation. */
+/* A booking that was cancelled or moved has never been a reservation. A maintenance's default name
+ * is used again as soon as it is free. */
 static void look_at_ended(void *user, const Fly__V1__Vm *vm)
 {
     struct ended *e = user;
     const bool never_started = vm->ends_at_ms != 0 && vm->created_at_ms < vm->starts_at_ms;
+    const bool gave_name = vm->maintenance && vm->destroyed_at_ms <= e->booked_ms;
 
-    e->found = e->found || (strcasecmp(vm->name, e->name) == 0 && !never_started);
+    e->found = e->found || (strcasecmp(vm->name, e->name) == 0 && !never_started && !gave_name);
 }
 
 /* A late or repeated clean-up finds its reservation gone, and must not cancel tomorrow's. */
@@ -76,21 +79,20 @@ static bool may_have_ended(struct command *command, const char *name, const char
                            const struct name_group *bookings)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-    struct ended ended = {.name = name};
+    struct ended ended = {.name = name, .booked_ms = INT64_MAX};
     struct vm_search search = {.visit = look_at_ended, .user = &ended};
-    int64_t booked_ms = INT64_MAX;
 
     request.name_prefix = (char *)(uintptr_t)name;
     request.subject = (char *)(uintptr_t)user;
     request.state = FLY__V1__VM_STATE__VM_STATE_DESTROYED;
-    (void)vm_search_run(command, &search, request, NULL);
     for (size_t i = 0; i < bookings->count; i++) {
         const int64_t created_ms = bookings->vms[i]->created_at_ms;
-        booked_ms = created_ms < booked_ms ? created_ms : booked_ms;
+        ended.booked_ms = created_ms < ended.booked_ms ? created_ms : ended.booked_ms;
     }
+    (void)vm_search_run(command, &search, request, NULL);
     return ended.found || search.is_partial ||
-           (session_wall_ms(&command->session) - booked_ms > REMEMBERED_MS &&
-            !vm_end_is_ruled_out(command, name, user, booked_ms));
+           (session_wall_ms(&command->session) - ended.booked_ms > REMEMBERED_MS &&
+            !vm_end_is_ruled_out(command, name, user, ended.booked_ms));
 }
 
 static bool may_destroy_others(struct command *command, const struct token_claims *claims)
@@ -128,7 +130,10 @@ bool vm_group_take(struct command *command, const char *name, enum vm_group_use 
 {
     const struct token_claims claims = claims_of(command);
     const struct name_query query = {
-        .name = name, .user = claims.subject, .timeout_ms = command->timeout_ms};
+        .name = name,
+        .user = claims.subject,
+        .due_by_ms = use == VM_GROUP_RELEASE ? session_wall_ms(&command->session) : 0,
+        .timeout_ms = command->timeout_ms};
     struct failure failure = {0};
 
     command_limit(command);

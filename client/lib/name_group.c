@@ -21,7 +21,8 @@ static enum rank rank_of(const Fly__V1__Vm *vm, const struct name_query *query)
     if (!vm->reserved || strcasecmp(vm->name, query->name) != 0) {
         return RANK_NONE;
     }
-    if (vm->state != FLY__V1__VM_STATE__VM_STATE_BOOKED) {
+    if (vm->state != FLY__V1__VM_STATE__VM_STATE_BOOKED ||
+        (vm->maintenance && !vm->missed && vm->starts_at_ms <= query->due_by_ms)) {
         return RANK_RESERVED;
     }
     return vm->missed && !query->with_missed ? RANK_MISSED : RANK_BOOKED;

@@ -12,6 +12,7 @@ struct name_query {
     const char *user;   /* must not be empty */
     bool only_booked;   /* its reservations do not hide its bookings */
     bool with_missed;   /* otherwise, missed bookings count only if the name has no other */
+    int64_t due_by_ms;  /* a maintenance that should have started by then counts as started */
     int64_t timeout_ms; /* of each call */
 };
 
