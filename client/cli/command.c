@@ -504,10 +504,9 @@ static void put_holding(const Fly__V1__Vm *vm)
         command_put_line("ends", command_time_text(holding_end_ms(vm), time));
     }
     if (vm->former_end_at_ms != 0 || vm->formerly_endless) {
-        (void)snprintf(words, sizeof words, "%s; it seemed idle, and may be extended %s",
-                       vm->formerly_endless ? "none"
-                                            : command_time_text(vm->former_end_at_ms, time),
-                       vm->formerly_endless ? "to any time" : "until then");
+        (void)snprintf(
+            words, sizeof words, "%s; it seemed idle, and 'extend --restore' undoes that",
+            vm->formerly_endless ? "none" : command_time_text(vm->former_end_at_ms, time));
         command_put_line("former end", words);
     }
     if (vm->revoked_by[0] != '\0' && lives) {

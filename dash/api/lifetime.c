@@ -76,13 +76,21 @@ bool api_take_flag_param(struct http_call *call, const char *name, const char *t
 
 struct time_field {
     const char *name;
-    uint32_t *out;   /* of a duration */
-    int64_t *out_ms; /* or of a time */
+    uint32_t *out;              /* of a duration */
+    int64_t *out_ms;            /* or of a time */
+    protobuf_c_boolean *chosen; /* or of one that the slice knows */
 };
 
 static bool take_field(struct http_call *call, const struct time_field *field, const json_t *value,
                        uint32_t max_s)
 {
+    if (field->chosen != NULL) {
+        *field->chosen = json_is_true(value);
+        if (!json_is_true(value)) {
+            api_refuse_input(call, "", "%s must be true", field->name);
+        }
+        return json_is_true(value);
+    }
     return field->out != NULL ? api_take_seconds(call, field->name, value, max_s, field->out)
                               : api_take_moment(call, field->name, value, field->out_ms);
 }
@@ -128,18 +136,17 @@ static json_t *lease_json(const ProtobufCMessage *message)
 void api_extend_vm(struct api *api, struct http_call *call, const char *id)
 {
     Fly__V1__ExtendRequest request = FLY__V1__EXTEND_REQUEST__INIT;
-    const struct time_field times[] = {{"ttl", .out = &request.ttl_s},
-                                       {"at_least", .out = &request.at_least_s},
-                                       {"add", .out = &request.add_s},
-                                       {"ends_at", .out_ms = &request.ends_at_ms},
-                                       {"until", .out_ms = &request.until_ms}};
+    const struct time_field times[] = {
+        {"ttl", .out = &request.ttl_s},         {"at_least", .out = &request.at_least_s},
+        {"add", .out = &request.add_s},         {"ends_at", .out_ms = &request.ends_at_ms},
+        {"until", .out_ms = &request.until_ms}, {"restore", .chosen = &request.restore}};
     char vm[API_VM_SIZE];
     struct keytext key;
     bool has_key = false;
 
     if (!api_params(call, NULL, 0) || !api_take_vm(call, id, vm) ||
-        !take_body(call, times, FLY_ARRAY_COUNT(times), "ttl, at_least, add, ends_at or until",
-                   WORKLOAD_TTL_MAX_S) ||
+        !take_body(call, times, FLY_ARRAY_COUNT(times),
+                   "ttl, at_least, add, ends_at, until or restore", WORKLOAD_TTL_MAX_S) ||
         (request.add_s != 0 && !api_key_take(call, &key, &has_key))) {
         return;
     }

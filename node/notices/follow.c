@@ -16,7 +16,8 @@ static void watch_vm(struct notice_book *book, const struct vm *vm)
     struct noticed of = {.vm = vm->id,
                          .started_ms = vm->created_ms,
                          .ends_ms = vm->held ? vm->limit_ms : vm->ends_ms,
-                         .held = vm->held};
+                         .held = vm->held,
+                         .maintenance = vm->maintenance};
 
     (void)fly_copy_string(of.owner, sizeof of.owner, vm->subject);
     (void)fly_copy_string(of.name, sizeof of.name, vm->name);

@@ -109,11 +109,12 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
         return true;
     }
     const bool for_other = c->by[0] != '\0';
-    const bool is_personal = (c->kind == OWNER_EXTEND && c->shortens == SHORTENS_NOT) ||
-                             c->kind == OWNER_RENEW || c->kind == OWNER_ACCESS || c->releases;
+    const bool extends = c->kind == OWNER_EXTEND && c->shortens == SHORTENS_NOT;
+    const bool is_personal = c->kind == OWNER_RENEW || c->kind == OWNER_ACCESS || c->releases;
     const struct gate_peer *user =
         front_presented(f, call, for_other ? TOKEN_SCOPE_ADMIN : scope, hash, now);
     if (user == NULL || (is_personal && !front_owns_vm(call, owner, user, c->vm)) ||
+        (extends && !front_may_extend(call, owner, user, c->vm)) ||
         (c->kind == OWNER_WANT && !front_may_operate_here(f, call, owner, user, c->vm)) ||
         (c->kind == OWNER_DESTROY && !front_may_destroy(f, call, owner, user, c->vm))) {
         return false;

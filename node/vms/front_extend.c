@@ -16,6 +16,7 @@
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
+#include "proto/model/idle.h"
 #include "proto/model/placing.h"
 #include "proto/model/vmid.h"
 #include "proto/model/workload.h"
@@ -74,6 +75,23 @@ static uint32_t life_within(const struct extension_bar *bar, uint32_t max_ttl_s)
     return life_s < 1 ? 1 : max_ttl_s != 0 && max_ttl_s < life_s ? max_ttl_s : (uint32_t)life_s;
 }
 
+/* A maintenance counts against no quota, so its owner must still be an admin. */
+bool front_may_extend(struct rpc_call *call, struct owner *owner, const struct gate_peer *user,
+                      uint64_t vm)
+{
+    const struct slice_state *s = owner_state(owner);
+    const uint32_t slot = slice_vm_find(s, vm);
+
+    if (slot != SLICE_NONE && slice_record_at(s, slot)->tenure.maintenance &&
+        (user->scopes & TOKEN_SCOPE_ADMIN) == 0) {
+        front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                        "use a token with the scope admin",
+                        "only an admin may extend a maintenance");
+        return false;
+    }
+    return front_owns_vm(call, owner, user, vm);
+}
+
 static uint64_t ask_owner(struct front *f, struct rpc_call *call, struct extension extension,
                           const struct extension_bar *bar)
 {
@@ -83,8 +101,8 @@ static uint64_t ask_owner(struct front *f, struct rpc_call *call, struct extensi
 
     if (rpc_call_method(call) == &rpc_edge_extend) {
         const Fly__V1__ExtendRequest *q = (const Fly__V1__ExtendRequest *)rpc_call_request(call);
-        /* Only the log knows whether an addition is a repeat. */
-        if (bar != NULL && q->add_s == 0 && passes_bar(f, q, bar)) {
+        /* Only the log knows the former end, and whether an addition is a repeat. */
+        if (bar != NULL && q->add_s == 0 && !q->restore && passes_bar(f, q, bar)) {
             extend_quota_refuse(f, call, bar);
             return 0;
         }
@@ -92,6 +110,10 @@ static uint64_t ask_owner(struct front *f, struct rpc_call *call, struct extensi
         c.ttl_s = end_of(q) == 0 ? time_of(q) : left_s > 1 ? (uint32_t)left_s : 1;
         c.terms.until_s = end_of(q);
         c.terms.reserved = end_of(q) != 0; /* other terms cannot have an end on the wire */
+        if (q->restore) {
+            c.ttl_s = 1;
+            c.terms = (struct vm_terms){.until_s = IDLE_FORMER_END_S, .reserved = true};
+        }
         c.keeps_later = keeps_later(q);
         c.addition = q->add_s != 0 ? addition_of(q) : 0;
         c.max_ttl_s = max_ttl_of(f, front_user(call));
@@ -108,7 +130,7 @@ static uint64_t ask_owner(struct front *f, struct rpc_call *call, struct extensi
         c.max_ttl_s = life_within(bar, c.max_ttl_s);
         c.firm_ttl_s = life_within(bar, 0);
     }
-    if (owner == NULL || front_owns_vm(call, owner, front_user(call), vm)) {
+    if (owner == NULL || front_may_extend(call, owner, front_user(call), vm)) {
         front_change_begin(f, call, &c, host_now());
     }
     return c.ticket;
@@ -157,18 +179,19 @@ static void extend(struct front *f, const struct front_request *in)
     const int64_t left_s = end_ms / 1000 - front_wall_ms(f, in->now) / 1000;
 
     if ((q->ttl_s != 0) + (q->at_least_s != 0) + (q->add_s != 0) + (q->ends_at_ms != 0) +
-            (q->until_ms != 0) >
+            (q->until_ms != 0) + (q->restore != 0) >
         1) {
-        refuse_invalid(in->call,
-                       "set only one of ttl_s, at_least_s, add_s, ends_at_ms and until_ms");
+        refuse_invalid(
+            in->call, "set only one of ttl_s, at_least_s, add_s, ends_at_ms, until_ms and restore");
     } else if (end_ms != 0 &&
                (left_s < 1 || left_s > WORKLOAD_TTL_MAX_S || end_ms / 1000 > UINT32_MAX)) {
         refuse_invalid(in->call, "the end must be in the future, and at most 366 days from now");
-    } else if (end_ms == 0 && (time_of(q) == 0 || time_of(q) > WORKLOAD_TTL_MAX_S)) {
+    } else if (end_ms == 0 && !q->restore && (time_of(q) == 0 || time_of(q) > WORKLOAD_TTL_MAX_S)) {
         refuse_invalid(in->call, "the time must be from 1 second to 366 days");
     } else if ((q->add_s != 0) != (q->key[0] != '\0') || strlen(q->key) > FLY_KEY_TEXT_MAX) {
         refuse_invalid(in->call, "add_s needs a key of 1 to 256 bytes, and nothing else takes one");
-    } else if (end_ms == 0 || front_requires(f, in->call, CHANGE_EXTEND_UNTIL)) {
+    } else if ((end_ms == 0 || front_requires(f, in->call, CHANGE_EXTEND_UNTIL)) &&
+               (!q->restore || front_requires(f, in->call, CHANGE_IDLE_RESERVATIONS))) {
         find(f, in, q->vm);
     }
 }
@@ -209,8 +232,10 @@ static uint64_t refuse_too_long(struct front *f, struct rpc_call *call, struct e
     char limit[FLY_TIME_TEXT_SIZE];
     char left[FLY_TIME_TEXT_SIZE];
     char hint[REFUSAL_TEXT_SIZE] = "ask an admin to extend it";
+    const bool restores = rpc_call_method(call) == &rpc_edge_extend &&
+                          ((const Fly__V1__ExtendRequest *)rpc_call_request(call))->restore;
 
-    if (bar != NULL && life_within(bar, max_ttl_of(f, user)) != max_ttl_of(f, user)) {
+    if (bar != NULL && (restores || life_within(bar, max_ttl_of(f, user)) != max_ttl_of(f, user))) {
         extend_quota_refuse(f, call, bar);
         return 0;
     }

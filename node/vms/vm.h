@@ -18,6 +18,9 @@ void front_list_vms(struct front *f, const struct front_request *in,
 /* Whether the user may destroy this VM of the owner's slice. False: refused here. */
 bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owner *owner,
                        const struct gate_peer *user, uint64_t vm);
+/* Like front_owns_vm, for a call that keeps the VM longer. */
+bool front_may_extend(struct rpc_call *call, struct owner *owner, const struct gate_peer *user,
+                      uint64_t vm);
 
 /* Sends a change of one VM to its slice. The `answer` of the call's row gets the outcome. */
 void front_change_begin(struct front *f, struct rpc_call *call, struct owner_call *c,

@@ -68,7 +68,8 @@ static void put_machine(const struct maintained_machine *one, int64_t now_ms)
     char time[MOMENT_TEXT_SIZE];
 
     text_clean(one->machine->name, text, sizeof text);
-    (void)printf("%s%s\n", text, one->machine->cordoned ? " (cordoned, and stays so)" : "");
+    (void)printf("%s%s%s\n", text, one->machine->cordoned ? " (cordoned, and stays so)" : "",
+                 care_is_down(one->machine->care) ? " (down, until a check passes)" : "");
     put_holdings("blocked", &one->in_the_way, "");
     if (one->obstacle != MAINTENANCE_POSSIBLE && one->in_the_way.count == 0) {
         put_step("blocked", maintenance_obstacle_text(one, text));
@@ -83,10 +84,8 @@ static void put_machine(const struct maintained_machine *one, int64_t now_ms)
         (void)snprintf(text, sizeof text, "the maintenance %s", one->vm);
         put_step("keep", text);
     } else if (one->obstacle == MAINTENANCE_POSSIBLE) {
-        put_step("book", care_is_down(one->machine->care)
-                             ? "the maintenance, which does not start while the machine is down"
-                         : one->is_late ? "the maintenance, which starts once the machine is clean"
-                                        : "the maintenance");
+        put_step("book", one->is_late ? "the maintenance, which starts once the machine is clean"
+                                      : "the maintenance");
     }
 }
 

@@ -19,7 +19,7 @@
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-enum { KEY_SHORTEN = 0x200, KEY_KEY, KEY_UNTIL, RANDOM_SIZE = 8 };
+enum { KEY_SHORTEN = 0x200, KEY_KEY, KEY_UNTIL, KEY_RESTORE, RANDOM_SIZE = 8 };
 
 struct extend {
     struct command command;
@@ -39,6 +39,8 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_SHORTEN) {
         e->shortens = true;
+    } else if (key == KEY_RESTORE) {
+        e->request.restore = true;
     } else if (key == KEY_UNTIL) {
         e->until = command_plain(value);
     } else if (value[0] == '\0' || strlen(value) > FLY_KEY_TEXT_MAX) {
@@ -116,7 +118,9 @@ static int put_answer(const struct extend *e, const Fly__V1__Vm *vm, bool unchan
         reserved_put(stdout, command, vm);
         (void)fflush(stdout);
     }
-    if (unchanged && holding_end_ms(vm) == 0) {
+    if (unchanged && e->request.restore) {
+        command_say(command, "it has no former end to return to, so its end stays");
+    } else if (unchanged && holding_end_ms(vm) == 0) {
         command_say(command, "it has no end, and stays so: to give it one, use --shorten");
     } else if (unchanged && e->until != NULL) {
         command_say(command, "it already lasts until then: to end it earlier, use --shorten");
@@ -192,7 +196,8 @@ static int extend_group(struct extend *e, const struct vm_group *group)
     int code = EXIT_DONE;
     int last = EXIT_DONE;
 
-    if (e->until != NULL && !command_requires(command, CHANGE_EXTEND_UNTIL, &code)) {
+    if ((e->until != NULL && !command_requires(command, CHANGE_EXTEND_UNTIL, &code)) ||
+        (e->request.restore && !command_requires(command, CHANGE_IDLE_RESERVATIONS, &code))) {
         return code;
     }
     e->results = count > 1 && command->json ? json_array() : NULL;
@@ -232,6 +237,7 @@ COMMAND_MAIN(command_extend)
     static const struct argp_option options[] = {
         {"until", KEY_UNTIL, "WHEN", 0,
          "Instead of TIME: last at least until then, such as 18:00 or \"fri 9:30\"", 0},
+        {"restore", KEY_RESTORE, NULL, 0, "Instead of TIME: undo a shortening for being idle", 0},
         {"shorten", KEY_SHORTEN, NULL, 0, "Set the end even if that makes it earlier", 0},
         {"key", KEY_KEY, "TEXT", 0, "With +TIME: add the time only once for this key", 0},
         {0}};
@@ -255,9 +261,13 @@ COMMAND_MAIN(command_extend)
     struct vm_group group = {.id = ""};
 
     command_begin(&e.command, &spec, argc, argv);
+    if (e.request.restore &&
+        (e.until != NULL || e.shortens || e.key != NULL || e.command.word_count > 1)) {
+        command_usage("--restore takes no time, and neither --shorten nor --key");
+    }
     if (e.until != NULL) {
         read_end(&e);
-    } else {
+    } else if (!e.request.restore) {
         read_duration(&e);
     }
     command_vm_group(&e.command, 0, VM_GROUP_CHANGE, &group);

@@ -4,7 +4,6 @@
 
 #include "client/lib/launching.h"
 #include "client/lib/maintenance/parts.h"
-#include "fly/v1/edge.rpc.h"
 #include "fly/v1/tending.rpc.h"
 
 enum { ROUNDS_MAX = 8 };
@@ -16,20 +15,13 @@ struct run {
     char reason[FLY_NOTE_SIZE];
 };
 
-static bool call(const struct run *r, const struct rpc_method *method,
-                 const ProtobufCMessage *request, struct rpc_reply *reply)
-{
-    failure_fini(r->failure);
-    return session_call_again(r->session, method, request, r->m->timeout_ms, reply, r->failure) ==
-           FLY_OK;
-}
-
 static void note(json_t **done, const struct holding *holding)
 {
     *done = *done != NULL ? *done : json_array();
     (void)json_array_append_new(*done, shape_holding(holding));
 }
 
+/* The slice cancels a booking, or shortens it if it has started since the plan. */
 static bool shorten(struct run *r, struct maintained_machine *one, const struct holding *h)
 {
     Fly__V1__ShortenRequest request = FLY__V1__SHORTEN_REQUEST__INIT;
@@ -38,32 +30,13 @@ static bool shorten(struct run *r, struct maintained_machine *one, const struct 
     request.vm = h->vm->id;
     request.ends_by_ms = one->free_by_ms;
     request.reason = r->reason;
-    const bool is_done = call(r, &rpc_tending_shorten, &request.base, &reply);
-    if (is_done && !((const Fly__V1__ExtendReply *)reply.message)->unchanged) {
-        note(&one->shortened, h);
-    }
-    rpc_reply_fini(&reply);
-    return is_done;
-}
-
-/* A booking that has started since the plan keeps its time until the boundary, in the next round.
- */
-static bool cancel(struct run *r, struct maintained_machine *one, const struct holding *h)
-{
-    Fly__V1__StatusRequest status = FLY__V1__STATUS_REQUEST__INIT;
-    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-
-    status.vm = request.vm = h->vm->id;
-    request.reason = r->reason;
-    bool is_done = call(r, &rpc_edge_status, &status.base, &reply);
-    const Fly__V1__Vm *vm = is_done ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
-    if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED) {
-        rpc_reply_fini(&reply);
-        is_done = call(r, &rpc_edge_destroy, &request.base, &reply);
-        if (is_done) {
-            note(&one->cancelled, h);
-        }
+    failure_fini(r->failure);
+    const bool is_done = session_call_again(r->session, &rpc_tending_shorten, &request.base,
+                                            r->m->timeout_ms, &reply, r->failure) == FLY_OK;
+    const Fly__V1__ExtendReply *answer = (const Fly__V1__ExtendReply *)reply.message;
+    if (is_done && !answer->unchanged && answer->vm != NULL) {
+        const bool has_ended = answer->vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED;
+        note(has_ended ? &one->cancelled : &one->shortened, h);
     }
     rpc_reply_fini(&reply);
     return is_done;
@@ -111,7 +84,7 @@ static bool take_steps(struct run *r, struct maintained_machine *one)
         goes_on = shorten(r, one, one->shorten.items[i]);
     }
     for (size_t i = 0; goes_on && i < one->cancel.count; i++) {
-        goes_on = cancel(r, one, one->cancel.items[i]);
+        goes_on = shorten(r, one, one->cancel.items[i]);
     }
     return goes_on && (one->vm[0] != '\0' || book(r, one));
 }

@@ -138,7 +138,8 @@ struct noticed noticed_of(const struct event *e)
     struct noticed of = {.vm = e->vm,
                          .started_ms = e->tenure.started_ms,
                          .ends_ms = e->ends_ms,
-                         .held = e->lease_s != 0 || e->revoked};
+                         .held = e->lease_s != 0 || e->revoked,
+                         .maintenance = e->maintenance};
 
     memcpy(of.owner, e->owner, sizeof of.owner);
     memcpy(of.name, e->name, sizeof of.name);

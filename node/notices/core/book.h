@@ -36,6 +36,7 @@ struct noticed {
     int64_t started_ms;
     int64_t ends_ms; /* 0: never */
     bool held;
+    bool maintenance;
     char owner[EVENT_NAME_SIZE];
     char name[EVENT_NAME_SIZE];
     char machine[EVENT_NAME_SIZE];

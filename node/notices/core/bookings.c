@@ -91,7 +91,8 @@ static void warn(struct notice_book *b, enum notice_kind kind, const struct even
                  const char *reason)
 {
     for (struct watched_booking *w = *chain_of(b, e->machine); w != NULL; w = w->next) {
-        if (vmid_tag(w->of.vm) != e->slice || strcmp(w->of.machine, e->machine) != 0) {
+        if (vmid_tag(w->of.vm) != e->slice || strcmp(w->of.machine, e->machine) != 0 ||
+            (kind == NOTICE_DOWN && w->of.maintenance)) {
             continue;
         }
         if (reason == NULL || !w->has_started) {

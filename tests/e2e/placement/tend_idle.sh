@@ -120,7 +120,15 @@ as ana expect_exit 0 flyrpc extend "${id[idle]}" --until "$former"
 as ana expect_exit 2 flyrpc extend "${id[idle]}" +1m
 expect_vm endless .formerly_endless
 as ana expect_exit 0 flyrpc extend "${id[endless]}" 30d
+as ana expect_exit 64 flyrpc extend "${id[endless]}" 1h --restore
+as ben expect_exit 77 flyrpc extend "${id[endless]}" --restore
+as ana expect_exit 0 flyrpc extend "${id[endless]}" --restore
+expect_vm endless '.ends_at == null and .formerly_endless == null'
+dash POST "/v1/vms/${id[endless]}/extend" --json '{"restore": true}'
+expect_json .unchanged
+as ben expect_exit 2 flyrpc reserve endless --at +40d --until +1h
 as ben expect_exit 0 flyrpc reserve taken --at +2h --until +1h
+as ana expect_exit 2 flyrpc extend "${id[taken]}" --restore
 as ana expect_exit 2 flyrpc extend "${id[taken]}" 7h
 as ana expect_exit 0 flyrpc extend "${id[taken]}" 90m
 await_rounds
@@ -135,6 +143,8 @@ wait_for 60 "tend to start" grep -q tending log
 thaw a
 wait_for 20 "the notice" has_notice admin own
 expect_vm own "$left > 1700 and $left <= 1801"
+expect_exit 0 flyrpc extend "${id[own]}" --restore
+expect_vm own "$left > 7 * 3600"
 dash GET "/v1/history?vm=${id[own]}"
 expect_json 'any(.. | objects; .idle and .shortened)'
 stop_tend

@@ -42,7 +42,7 @@ export function stepsOf(one: PlannedMachine, applied: boolean): string[] {
     ...one.cancel.map((booking) => `${applied ? 'Cancelled' : 'Cancels'} ${holdingText(booking)}`),
     ...(one.vm !== null && !applied ? ['It is booked for this maintenance already.'] : []),
     ...(one.cordoned ? ['It is cordoned, and is booked all the same.'] : []),
-    ...(one.down ? ['The maintenance does not start while it is down.'] : []),
+    ...(one.down ? ['It stays down until a check passes.'] : []),
     ...(one.late ? ["The maintenance starts late, after the holder's cleaning."] : []),
   ]
 }

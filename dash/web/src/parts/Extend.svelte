@@ -23,7 +23,7 @@
   let vm = $state.raw<Vm | null>(null)
   let time = $state(USUAL)
   let shortens = $state(false)
-  /** Each has an end. */
+  /** Each has an end, or Infinity for its former lack of one. */
   let offers = $state.raw<readonly Offer<number>[]>([])
   let takenMs: number | null = null
   /** One for each opening, so that pressing the button again after an error adds the time only once. */
@@ -34,12 +34,16 @@
   export function ask(of: Vm): void {
     const formerMs = of.terms?.formerEndMs ?? 0
     ;[vm, time, shortens, key] = [of, USUAL, false, mintKey()]
-    offers = formerMs > Date.now() && formerMs < Infinity ? [{ words: 'It was shortened because it seemed idle.', verb: `Extend until ${clock(formerMs, live.now)}`, request: formerMs }] : []
+    const verb = formerMs === Infinity ? 'Keep it without an end' : `Extend until ${clock(formerMs, live.now)}`
+    offers = formerMs > Date.now() ? [{ words: 'It was shortened because it seemed idle.', verb, request: formerMs }] : []
     question.open()
   }
 
-  function body(): Record<string, string> {
+  function body(): Record<string, string | boolean> {
     const typed = time.trim()
+    if (takenMs === Infinity) {
+      return { restore: true }
+    }
     return takenMs !== null ? { until: new Date(takenMs).toISOString() } : adds ? { add: typed.slice(1) } : shortens ? { ttl: typed } : { at_least: typed }
   }
 
@@ -50,7 +54,7 @@
       vms.changed(now)
       reserving.deeds++
       onextended?.(now)
-      if (unchanged && endOf(now) === Infinity) {
+      if (unchanged && endOf(now) === Infinity && takenMs !== Infinity) {
         return 'It has no end, and stays so. To give it one, enter a time from now, and allow an earlier end.'
       }
       return unchanged && !adds ? `Its end is already later, and stays. To add to it, enter +${time.trim()}.` : ''

@@ -99,7 +99,8 @@ static void tell_tenure(const struct slice_state *s, const struct slice_record *
     out->held = tenure->held;
     out->fixed_end = tenure->fixed_end;
     out->maintenance = tenure->maintenance;
-    const bool may_return = tenure->former_end_ms > slice_record_end(r) + BOOKING_SLACK_MS;
+    const bool may_return =
+        slice_record_end(r) != 0 && tenure->former_end_ms > slice_record_end(r) + BOOKING_SLACK_MS;
     const int64_t fixed_ms = may_return ? tenure->former_end_ms : slice_record_end(r);
     const int64_t limit_ms = tenure->fixed_end ? fixed_ms : tenure->limit_ms;
     if (may_return) {

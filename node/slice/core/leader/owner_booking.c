@@ -95,6 +95,11 @@ static bool is_time_in_doubt(const struct owner *o, uint32_t slot, const struct 
                                     slice_booking_may_start(o->state, slot, b, wall_ms));
 }
 
+static bool is_promised(const struct owner *o, uint32_t slot)
+{
+    return o->book.memory_held[slot] != 0 || o->book.millicores_held[slot] != 0;
+}
+
 static void look_at(struct owner *o, uint32_t slot, int64_t wall_ms, uint32_t flights_max)
 {
     const struct slice_machine *m = slice_machine_at(o->state, slot);
@@ -103,7 +108,7 @@ static void look_at(struct owner *o, uint32_t slot, int64_t wall_ms, uint32_t fl
     for (uint32_t i = 0; i < m->bookings && o->book.flight_count < flights_max; i++) {
         const struct booking *b = slice_booking_at(o->state, slot, i);
         const bool starts = slice_booking_may_start(o->state, slot, b, wall_ms) &&
-                            book_is_empty(&o->book, slot) && !may_have_lost_holder(o, slot);
+                            !is_promised(o, slot) && !may_have_lost_holder(o, slot);
         if ((starts || b->missed != booking_is_over(b, wall_ms)) &&
             !is_time_in_doubt(o, slot, b, wall_ms)) {
             const struct command start = {.type = COMMAND_START, .vm = b->vm};

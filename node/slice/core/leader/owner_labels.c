@@ -61,7 +61,10 @@ void owner_labels_applied(struct owner *o)
         const struct slice_result *r = &e->results[i];
         const enum command_type type = e->types[i];
         const bool came = command_launches(type);
-        if (r->code != SLICE_OK || (!came && !command_destroys(type))) {
+        /* A SHORTEN names a machine only if it has cancelled a booking. */
+        const bool went =
+            command_destroys(type) || (type == COMMAND_SHORTEN && r->machine != SLICE_NONE);
+        if (r->code != SLICE_OK || (!came && !went)) {
             continue;
         }
         count_labels(o, r->record, r->machine, came);

@@ -101,6 +101,20 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
     o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;
 }
 
+/* Of the owner's limits, only a clash with her own bookings counts. */
+static void restore(struct owner *o, const struct owner_call *c, const struct slice_record *r,
+                    struct owner_now now)
+{
+    struct command command = owner_command_of(c, COMMAND_PROLONG);
+
+    command.end_s = IDLE_FORMER_END_S;
+    command.addition = 0;
+    command.most_s = c->firm_ttl_s != 0
+                         ? (uint32_t)((life_left_ms(c->firm_ttl_s, r, now) + 999) / 1000)
+                         : IDLE_NO_LIMIT_S;
+    (void)owner_propose(o, c, &command, NULL);
+}
+
 static void shorten(struct owner *o, const struct owner_call *c, const struct slice_record *r)
 {
     const bool is_idle = c->shortens == SHORTENS_IDLE;
@@ -109,7 +123,7 @@ static void shorten(struct owner *o, const struct owner_call *c, const struct sl
     if (is_idle ? c->ttl_s < IDLE_GRACE_MIN_S : c->terms.until_s == 0) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
                              "the time is out of bounds");
-    } else if (!r->tenure.reserved || r->state == VM_BOOKED) {
+    } else if (!r->tenure.reserved || (is_idle && r->state == VM_BOOKED)) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
                              "only a reservation that has started can be shortened");
     } else {
@@ -192,6 +206,8 @@ void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct own
         shorten(o, c, r);
     } else if (!renews && r->state == VM_BOOKED) {
         owner_refuse_booked(o, c->ticket, slot);
+    } else if (!renews && c->terms.until_s == IDLE_FORMER_END_S) {
+        restore(o, c, r, now);
     } else if (!renews) {
         extend(o, c, r, now);
     } else if (!r->tenure.held) {

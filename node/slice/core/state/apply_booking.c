@@ -58,6 +58,7 @@ static void start(struct step *t, struct slice_record *r)
     struct slice_machine *m = state_machine_write(t->s, r->machine);
 
     calendar_drop(t->s, r);
+    apply_care_postpone(t, r->machine);
     m->vm_count++;
     machine_fill(m);
     r->cores = m->cores;

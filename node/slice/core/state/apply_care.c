@@ -77,6 +77,7 @@ void apply_care_after(struct step *t, const struct slice_record *r)
         drop_shares(t->s, slot);
         state_clean_whole(t->s, slot);
         m->sealed = false;
+        m->down = false; /* as it may be under a maintenance; the cleaning ends with a check */
         care->since_ms = t->head->wall_ms;
         forget_failures(care);
         offer_next(care, m);
@@ -101,6 +102,15 @@ static void complete(struct step *t, uint32_t slot)
         (void)state_share_pop(t->s, slot);
     }
     forget_failures(state_care_write(t->s, slot));
+}
+
+void apply_care_postpone(struct step *t, uint32_t slot)
+{
+    if (slice_cleaning_is_stuck(t->s, slot)) {
+        complete(t, slot);
+        state_machine_write(t->s, slot)->soiled = true;
+        offer_next(state_care_write(t->s, slot), slice_machine_at(t->s, slot));
+    }
 }
 
 static void go_down(struct step *t, uint32_t slot, const char *output)

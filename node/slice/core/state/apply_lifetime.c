@@ -11,6 +11,7 @@
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
 #include "proto/base/timeline.h"
+#include "proto/model/idle.h"
 
 /* A script that repeats one extension as its heartbeat causes an event only this often. */
 enum { ANNOUNCE_EVERY_MS = 60000 };
@@ -24,7 +25,7 @@ static int64_t now_of(const struct step *t)
 
 static void set_end(struct slice_record *r, int64_t end_ms)
 {
-    *(r->tenure.held ? &r->tenure.limit_ms : &r->ends_ms) = end_ms;
+    *(r->tenure.held ? &r->tenure.limit_ms : &r->ends_ms) = end_ms != STAY_ENDLESS ? end_ms : 0;
 }
 
 /* Of an extension that adds nothing. Slice time drifts against the wall clock, which must not make
@@ -34,6 +35,9 @@ static int64_t wanted_end_ms(const struct step *t, const struct command *c,
 {
     if (c->end_s == 0) {
         return now_of(t) + (int64_t)c->ttl_s * 1000;
+    }
+    if (c->type == COMMAND_PROLONG && c->end_s == IDLE_FORMER_END_S) {
+        return r->tenure.former_end_ms;
     }
     const int64_t end_ms =
         slice_extended_end(r, slice_time_at(slice_now(t->s), booking_ms(c->end_s)));
@@ -89,7 +93,7 @@ static enum slice_code prolong(struct step *t, const struct command *c, uint32_t
     if (slice_booking_forbids_end(t->s, r, slice_now(t->s), end_ms)) {
         return SLICE_IN_USE;
     }
-    if (end_ms - now_of(t) > (int64_t)c->most_s * 1000) {
+    if (c->most_s != IDLE_NO_LIMIT_S && end_ms - now_of(t) > (int64_t)c->most_s * 1000) {
         return SLICE_NO_ROOM;
     }
     if (c->addition == 0) {

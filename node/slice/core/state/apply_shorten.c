@@ -1,8 +1,10 @@
 /*
  * apply_shorten - a reservation gets an earlier end for a maintenance, or because it is idle.
  *
- * Only the log knows the end that the command meets, so it compares them here.
+ * Only the log knows the end that the command meets, and whether a booking has started by then.
  */
+#include <string.h>
+
 #include "node/slice/core/state/apply_parts.h"
 #include "node/slice/core/state/calendar.h"
 #include "node/slice/core/state/record.h"
@@ -25,6 +27,16 @@ static bool is_spared(const struct slice_record *r, int64_t now_ms, uint32_t gra
            (r->tenure.former_end_ms != 0 && now_ms - r->tenure.announced_ms < booking_ms(grace_s));
 }
 
+static enum slice_code cancel(struct step *t, const struct command *c, uint32_t slot)
+{
+    struct command destroy = {.type = COMMAND_DESTROY};
+
+    memcpy(destroy.note, c->shorten.reason, sizeof destroy.note);
+    (void)apply_unbook(t, &destroy, slot);
+    apply_last_life(t, slot);
+    return SLICE_OK;
+}
+
 enum slice_code apply_shorten(struct step *t, const struct command *c)
 {
     const uint32_t slot = slice_vm_find(t->s, c->vm);
@@ -39,6 +51,9 @@ enum slice_code apply_shorten(struct step *t, const struct command *c)
         return SLICE_NOT_FOUND;
     }
     t->result->record = slot;
+    if (r->state == VM_BOOKED && !is_idle && r->tenure.until_s > c->shorten.end_s) {
+        return cancel(t, c, slot);
+    }
     if (r->state != VM_STARTED || !r->tenure.reserved || r->tenure.revoked_by[0] != '\0' ||
         latest_end_ms(t->s, r) <= end_ms + BOOKING_SLACK_MS ||
         (is_idle && is_spared(r, now.slice_ms, c->ttl_s))) {

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/state_parts.h"
 #include "proto/model/vmid.h"
@@ -178,7 +179,8 @@ bool slice_booking_may_start(const struct slice_state *s, uint32_t machine, cons
     const struct slice_machine *m = slice_machine_at(s, machine);
 
     return !b->missed && booking_ms(b->starts_s) <= wall_ms && !booking_is_over(b, wall_ms) &&
-           m->vm_count == 0 && !machine_is_shut(m);
+           ((m->vm_count == 0 && (b->maintenance || !machine_is_shut(m))) ||
+            (b->maintenance && slice_cleaning_is_stuck(s, machine)));
 }
 
 static void note_next(struct slice_state *s, uint32_t machine)

@@ -48,6 +48,14 @@ static inline bool machine_cleans_whole(const struct slice_machine *m)
 
 /* Borrowed until the next apply, and never NULL. */
 const struct slice_care *slice_care_at(const struct slice_state *s, uint32_t machine);
+/* Whether the cleaning of the whole machine has failed, and no retry runs. */
+static inline bool slice_cleaning_is_stuck(const struct slice_state *s, uint32_t machine)
+{
+    const struct slice_care *care = slice_care_at(s, machine);
+
+    return machine_cleans_whole(slice_machine_at(s, machine)) && care->failures > 0 &&
+           care->claim == 0;
+}
 /* The cleaning that a claim would get, and the one that is claimed; NULL: there is none. */
 const struct cleaning *slice_next_cleaning(const struct slice_state *s, uint32_t machine);
 const struct cleaning *slice_claimed_cleaning(const struct slice_state *s, uint32_t machine);

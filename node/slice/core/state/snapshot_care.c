@@ -162,7 +162,9 @@ static bool get_care(struct slice_state *s, struct fly_reader *r, uint32_t slot)
             return false;
         }
     }
-    return (!m->down || m->vm_count == 0) && (!machine_needs_care(m) || get_progress(s, r, slot));
+    const bool may_be_maintained = m->whole && !cleans_whole;
+    return (!m->down || m->vm_count == 0 || may_be_maintained) &&
+           (!machine_needs_care(m) || get_progress(s, r, slot));
 }
 
 bool snapshot_cares_get(struct slice_state *s, struct fly_reader *r)

@@ -9,9 +9,11 @@
 #include <cmocka.h>
 
 #include "node/slice/core/state/calendar.h"
+#include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/snapshot.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
+#include "proto/model/idle.h"
 
 enum { START_S = 1800000000, GRACE_S = 900, HOUR_S = 3600 };
 
@@ -252,6 +254,105 @@ static void a_maintenance_passes_holders_but_no_booking(void **state)
     assert_true(record(vm)->tenure.maintenance);
 }
 
+static enum slice_code restore(uint64_t vm, uint32_t most_s)
+{
+    return apply((struct command){.type = COMMAND_PROLONG,
+                                  .subject = "ana",
+                                  .vm = vm,
+                                  .ttl_s = 1,
+                                  .most_s = most_s,
+                                  .end_s = IDLE_FORMER_END_S});
+}
+
+static void a_reservation_becomes_endless_again(void **state)
+{
+    const uint64_t vm = launch(0, (struct vm_terms){0});
+
+    (void)state;
+    assert_int_equal(shorten(vm, 0), SLICE_OK);
+    const uint64_t booking = book(CALENDAR_LONG, HOUR_S, 2 * HOUR_S);
+    assert_int_equal(restore(vm, IDLE_NO_LIMIT_S), SLICE_IN_USE);
+    assert_int_equal(apply((struct command){.type = COMMAND_DESTROY, .vm = booking}), SLICE_OK);
+    assert_int_equal(restore(vm, HOUR_S), SLICE_NO_ROOM);
+    assert_int_equal(restore(vm, IDLE_NO_LIMIT_S), SLICE_OK);
+    assert_true(effects.events[0].ends_ms == 0 && !effects.events[0].shortened);
+    assert_int_equal(record(vm)->ends_ms, 0);
+    assert_int_equal(restore(vm, IDLE_NO_LIMIT_S), SLICE_REPLAYED);
+    assert_int_equal(shorten(vm, 0), SLICE_REPLAYED);
+    now_s += GRACE_S;
+    assert_int_equal(apply((struct command){.type = COMMAND_EXPIRE, .vm = vm}), SLICE_REPLAYED);
+    assert_int_equal(shorten(vm, HOUR_S), SLICE_OK);
+    assert_int_equal(restore(vm, IDLE_NO_LIMIT_S), SLICE_REPLAYED);
+    assert_int_equal(end_s(vm), HOUR_S);
+}
+
+static void a_booking_is_cancelled_only_before_its_start(void **state)
+{
+    const uint64_t started = book(CALENDAR_LONG, 0, HOUR_S);
+    const uint64_t later = book(CALENDAR_LONG, HOUR_S, 2 * HOUR_S);
+
+    (void)state;
+    assert_int_equal(apply((struct command){.type = COMMAND_START, .vm = started}), SLICE_OK);
+    assert_int_equal(shorten(started, 600), SLICE_OK);
+    assert_int_equal(record(started)->state, VM_STARTED);
+    assert_int_equal(shorten(later, 0), SLICE_REPLAYED);
+    assert_int_equal(shorten(later, 2 * HOUR_S), SLICE_REPLAYED);
+    assert_int_equal(shorten(later, 600), SLICE_OK);
+    assert_int_equal(effects.events[0].type, EVENT_VM_UNBOOKED);
+    assert_string_equal(effects.events[0].by, "root");
+    assert_string_equal(record(later)->tenure.end_reason, "why");
+    assert_int_equal(shorten(later, 600), SLICE_REPLAYED);
+}
+
+static void care(struct care_step step)
+{
+    assert_int_equal(apply((struct command){.type = COMMAND_CARE, .name = "m", .care = step}),
+                     SLICE_OK);
+}
+
+static enum slice_code act(enum command_type type, uint64_t vm)
+{
+    return apply((struct command){.type = type, .vm = vm});
+}
+
+static void a_maintenance_leaves_a_machine_down(void **state)
+{
+    const uint64_t booking = book(CALENDAR_LONG, 0, 60);
+
+    (void)state;
+    care((struct care_step){.action = CARE_FAIL_CHECK});
+    assert_int_equal(act(COMMAND_START, booking), SLICE_REPLAYED);
+    assert_int_equal(act(COMMAND_DESTROY, booking), SLICE_OK);
+    for (unsigned cleans = 0; cleans < 2; cleans++) {
+        const uint64_t vm = book(CALENDAR_MAINTENANCE, 0, HOUR_S);
+        assert_int_equal(act(COMMAND_START, vm), SLICE_OK);
+        if (cleans == 1) {
+            care((struct care_step){.action = CARE_SET_TIME, .seconds = 60});
+        }
+        assert_int_equal(act(COMMAND_DESTROY, vm), SLICE_OK);
+        assert_int_equal(slice_machine_at(slice, 0)->down, cleans == 0);
+        assert_int_equal(slice_machine_at(slice, 0)->cleanings, cleans);
+        assert_true(launch(0, (struct vm_terms){0}) == 0);
+    }
+}
+
+static void a_maintenance_postpones_only_a_failed_cleaning(void **state)
+{
+    (void)state;
+    care((struct care_step){.action = CARE_SET_TIME, .seconds = 60});
+    assert_int_equal(act(COMMAND_DESTROY, launch(0, (struct vm_terms){0})), SLICE_OK);
+    const uint64_t vm = book(CALENDAR_MAINTENANCE, 0, HOUR_S);
+    assert_int_equal(act(COMMAND_START, vm), SLICE_REPLAYED);
+    care((struct care_step){.action = CARE_CLAIM, .claim = 1, .seconds = 10});
+    assert_int_equal(act(COMMAND_START, vm), SLICE_REPLAYED);
+    care((struct care_step){.action = CARE_FAIL, .claim = 1});
+    assert_int_equal(act(COMMAND_START, vm), SLICE_OK);
+    assert_null(slice_next_cleaning(slice, 0));
+    assert_int_equal(act(COMMAND_DESTROY, vm), SLICE_OK);
+    assert_int_equal(slice_care_at(slice, 0)->phase, CARE_WAITING);
+    assert_true(launch(0, (struct vm_terms){0}) == 0);
+}
+
 static void no_order_of_steps_passes_a_fixed_end(void **state)
 {
     enum { SEED = 151, END_S = 8 * HOUR_S };
@@ -284,6 +385,10 @@ int main(void)
                                        TEST(idleness_spares_a_started_booking),
                                        TEST(a_held_vm_keeps_an_earlier_boundary),
                                        TEST(a_maintenance_passes_holders_but_no_booking),
+                                       TEST(a_reservation_becomes_endless_again),
+                                       TEST(a_booking_is_cancelled_only_before_its_start),
+                                       TEST(a_maintenance_leaves_a_machine_down),
+                                       TEST(a_maintenance_postpones_only_a_failed_cleaning),
                                        TEST(no_order_of_steps_passes_a_fixed_end)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
