@@ -62,7 +62,7 @@ try {
   await shows(admin, '[data-plan]', 'big-01: FRA · 24 cores · 128 GB · 10.0.1.1 · gpu=h100 rack=3 · 4 × gpu')
   check((await dialogOf(admin).getByRole('alert').count()) === 0, 'an error stays under a valid plan')
   await submit(admin)
-  await shows(admin, '[data-applied]', /32 rows added.*alpha has 32/s)
+  await shows(admin, '[data-applied]', /32 machines added.*alpha has 32/s)
 
   step('a lab opens on Reservations, also on a phone, and the overview stays within reach')
   await signIn(ana, process.env.ANA_TOKEN, '/')
