@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/ledger/core/cordons.h"
+#include "node/slice/ticket.h"
 #include "proto/base/check.h"
 #include "tests/sim/rows/world.h"
 
@@ -253,6 +254,22 @@ void admin_uncordon(uint32_t slice, uint32_t slot)
                                    ? machine.address
                                    : slice_machine_details(slice_truth(slice), slot)->address);
         cordons_end(ledger, slice + 1, name, "ana", peer_now(l->peer).wall_ms);
+    }
+}
+
+void admin_log_overruled_cordon(uint32_t slice, uint32_t slot)
+{
+    const char *name = name_at(slice, slot);
+    struct lead *l = find_leader(slice);
+    struct owner_call call = {.kind = OWNER_MACHINE,
+                              .machine_change = OWNER_MACHINE_CORDON,
+                              .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET})};
+
+    if (l != NULL && name[0] != '\0' &&
+        cordons_ended_by(l->peer->m.exchange.ledger, slice + 1, name, 0)[0] != '\0') {
+        trace("an overruled cordon of %s reaches the log of slice %u", name, slice + 1);
+        (void)fly_copy_string(call.name, sizeof call.name, name);
+        owner_call(l->owner, &call, peer_now(l->peer));
     }
 }
 

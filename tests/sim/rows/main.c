@@ -216,7 +216,9 @@ static void use(void)
     } else if (kind < 27) {
         admin_cordon();
     } else if (kind < 36) {
-        admin_uncordon(p->index, below(5));
+        const uint32_t slot = below(5);
+        admin_log_overruled_cordon(p->index, slot);
+        admin_uncordon(p->index, slot);
     } else if (kind < 39) {
         admin_cordon_peer(p->index, below(8) == 0);
     } else if (p->up && p->disk.own_file.count > 0) {

@@ -248,6 +248,8 @@ void admin_cordon(void);
 /* Cordons the closed copies of the machines that are in two slices at this moment. */
 void admin_cordon_second_claim(void);
 void admin_uncordon(uint32_t slice, uint32_t slot);
+/* A cordon reaches the log after another admin has ended it in the ledger. */
+void admin_log_overruled_cordon(uint32_t slice, uint32_t slot);
 void admin_cordon_peer(uint32_t slice, bool cordon);
 void admin_turn(struct peer *p);
 void admin_answer(struct peer *p, const struct owner_answer *answer);
