@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/output/shape_machines_file.h"
 #include "client/lib/session/attempts.h"
 #include "client/lib/session/pipeline.h"
 #include "fly/v1/machines_file.rpc.h"
@@ -154,7 +155,8 @@ static enum fly_status read_page(struct session *session, int64_t timeout_ms,
     FLY_CHECK(pages != NULL);
     out->pages = pages;
     struct rpc_reply *reply = memset(&pages[out->page_count++], 0, sizeof *reply);
-    request.offset = (uint32_t)file->n_rows;
+    request.offset = out->row_count;
+    request.csv = out->as_csv;
     if (session_call_again(session, &rpc_machines_file_export, &request.base, timeout_ms, reply,
                            failure) != FLY_OK) {
         return failure->status;
@@ -166,10 +168,15 @@ static enum fly_status read_page(struct session *session, int64_t timeout_ms,
         file->rows = (Fly__V1__MachineRow **)calloc((size_t)page->machines + 1, sizeof(void *));
         FLY_CHECK(file->rows != NULL);
     }
-    if (page->version != file->version || page->n_rows > file->machines - file->n_rows ||
-        (page->n_rows == 0 && file->machines > 0)) {
+    const size_t count = out->as_csv ? page->csv_rows : page->n_rows;
+    const bool lacks_csv = out->as_csv && (page->csv.len == 0 || page->n_rows > 0);
+
+    out->as_csv &= !lacks_csv;
+    if (lacks_csv || page->version != file->version || count > file->machines - out->row_count ||
+        (count == 0 && file->machines > 0)) {
         return failure_set(failure, FLY_ABORTED, "the machines file changed while it was read");
     }
+    out->row_count += (uint32_t)count;
     for (size_t i = 0; i < page->n_rows; i++) {
         file->rows[file->n_rows++] = page->rows[i];
     }
@@ -186,9 +193,34 @@ enum fly_status machines_file_export(struct session *session, int64_t timeout_ms
         do {
             failure_fini(failure);
             status = read_page(session, timeout_ms, out, failure);
-        } while (status == FLY_OK && out->file.n_rows < out->file.machines);
+        } while (status == FLY_OK && out->row_count < out->file.machines);
     }
     return status;
+}
+
+static ProtobufCBinaryData csv_of(const struct rpc_reply *page)
+{
+    return ((const Fly__V1__ExportMachinesReply *)page->message)->csv;
+}
+
+char *machines_export_csv(const struct machines_export *export)
+{
+    size_t size = 0;
+
+    if (!export->as_csv) {
+        return shape_machines_csv(&export->file);
+    }
+    for (size_t i = 0; i < export->page_count; i++) {
+        size += csv_of(&export->pages[i]).len;
+    }
+    char *text = malloc(size + 1);
+    char *end = text;
+    FLY_CHECK(text != NULL);
+    for (size_t i = 0; i < export->page_count; i++) {
+        end = mempcpy(end, csv_of(&export->pages[i]).data, csv_of(&export->pages[i]).len);
+    }
+    *end = '\0';
+    return text;
 }
 
 void machines_export_fini(struct machines_export *export)
@@ -198,7 +230,7 @@ void machines_export_fini(struct machines_export *export)
     }
     free(export->pages);
     free((void *)export->file.rows);
-    *export = (struct machines_export){.page_count = 0};
+    *export = (struct machines_export){.as_csv = export->as_csv};
 }
 
 enum fly_status machines_export_check(const Fly__V1__ExportMachinesReply *file,

@@ -23,8 +23,10 @@ enum fly_status machines_file_apply(struct session *session,
 void machines_file_find_holdings(struct holdings *out, struct session *session,
                                  const Fly__V1__ApplyMachinesReply *plan, int64_t timeout_ms);
 
-/* Start with `= {0}`. */
+/* Start with `= {0}`, or with only the first member. */
 struct machines_export {
+    bool as_csv; /* the pages have text instead of rows, unless the peer is too old for that */
+    uint32_t row_count;
     Fly__V1__ExportMachinesReply file; /* with all rows, which the pages own */
     struct rpc_reply *pages;
     size_t page_count;
@@ -33,6 +35,8 @@ struct machines_export {
 /* Reads all rows of one version. Finish `out` and `failure` in every case. */
 enum fly_status machines_file_export(struct session *session, int64_t timeout_ms,
                                      struct machines_export *out, struct failure *failure);
+/* The caller frees the text. */
+char *machines_export_csv(const struct machines_export *export);
 void machines_export_fini(struct machines_export *export);
 /* FLY_OK: the export is known to be the cluster's latest file, or the cluster has none. */
 enum fly_status machines_export_check(const Fly__V1__ExportMachinesReply *file,

@@ -171,13 +171,13 @@ static void export_json(struct task *task, struct session *session)
 /* CSV cannot say that its rows may be outdated, so such rows are refused. */
 static void export_csv(struct task *task, struct session *session)
 {
-    struct machines_export export = {.page_count = 0};
+    struct machines_export export = {.as_csv = true};
 
     task->status = machines_file_export(session, API_TIMEOUT_MS, &export, &task->failure);
     if (task->status == FLY_OK) {
         task->status = machines_export_check(&export.file, &task->failure);
     }
-    task->user = task->status == FLY_OK ? shape_machines_csv(&export.file) : NULL;
+    task->user = task->status == FLY_OK ? machines_export_csv(&export) : NULL;
     machines_export_fini(&export);
 }
 

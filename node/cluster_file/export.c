@@ -1,13 +1,20 @@
 /* export - answers with a page of the stored rows. The first page waits for a confirmation. */
 #include <stdlib.h>
+#include <string.h>
 
+#include "client/lib/output/shape_machines_file.h"
 #include "node/cluster_file/calls.h"
 #include "node/cluster_file/row.h"
 #include "node/server/front_timers.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-enum { PAGE_ROWS = 1500 }; /* the longest rows still fit into one message */
+enum {
+    PAGE_ROWS = 1500,
+    CSV_PAGE_ROWS = 5000,
+    PAGE_BYTES = 900 << 10,
+    ROW_BYTES = 200, /* of a name, a region, the numbers and their frames */
+};
 
 struct exporting {
     struct front_timer timer;
@@ -18,11 +25,39 @@ struct exporting {
     int64_t until_ms;
 };
 
+/* At most, in either form. CSV doubles the quotes in an address. */
+static size_t row_bytes(const struct inventory_machine *row)
+{
+    return ROW_BYTES + 2 * strlen(row->address) + strlen(row->labels) + strlen(row->devices) +
+           strlen(row->teams);
+}
+
+/* Returns the text, which the reply borrows. Rows that the dashboard had to unpack and write itself
+ * would cost it twice as much. */
+static char *turn_into_csv(const struct cluster_file *file, bool is_first,
+                           Fly__V1__ExportMachinesReply *reply)
+{
+    struct machines_csv_columns has = {.devices = false};
+
+    for (size_t i = 0; i < file->count; i++) {
+        has.devices |= file->rows[i].devices[0] != '\0';
+        has.clean |= file->rows[i].clean_s != 0;
+        has.teams |= file->rows[i].teams[0] != '\0';
+    }
+    char *text = shape_machines_csv_page(reply, has, is_first);
+    reply->csv = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
+    reply->csv_rows = (uint32_t)reply->n_rows;
+    reply->n_rows = 0;
+    return text;
+}
+
 static void send_page(const struct cluster_file *file, struct rpc_call *call,
                       const Fly__V1__ExportMachinesRequest *q, enum file_standing standing)
 {
     Fly__V1__ExportMachinesReply reply = FLY__V1__EXPORT_MACHINES_REPLY__INIT;
-    const size_t limit = q->limit != 0 && q->limit < PAGE_ROWS ? q->limit : PAGE_ROWS;
+    const size_t most = q->csv ? CSV_PAGE_ROWS : PAGE_ROWS;
+    const size_t limit = q->limit != 0 && q->limit < most ? q->limit : most;
+    size_t bytes = 0;
     struct pool pool = {0};
 
     reply.version = file->version;
@@ -30,10 +65,13 @@ static void send_page(const struct cluster_file *file, struct rpc_call *call,
     reply.current = standing == FILE_CURRENT;
     reply.damaged = standing == FILE_DAMAGED;
     reply.rows = (Fly__V1__MachineRow **)pool_take(&pool, limit, sizeof(void *));
-    for (size_t i = q->offset; i < file->count && reply.n_rows < limit; i++) {
+    for (size_t i = q->offset; i < file->count && reply.n_rows < limit && bytes < PAGE_BYTES; i++) {
+        bytes += row_bytes(&file->rows[i]);
         reply.rows[reply.n_rows++] = file_row_message(&file->rows[i], &pool);
     }
+    char *text = q->csv ? turn_into_csv(file, q->offset == 0, &reply) : NULL;
     rpc_call_reply(call, &reply.base);
+    free(text);
     pool_free(&pool);
 }
 

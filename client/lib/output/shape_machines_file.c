@@ -93,28 +93,23 @@ json_t *shape_bad_rows(const Fly__V1__Refusal *refusal)
     return rows;
 }
 
-char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
+char *shape_machines_csv_page(const Fly__V1__ExportMachinesReply *page,
+                              struct machines_csv_columns has, bool is_first)
 {
     char *text = NULL;
     size_t size = 0;
-    bool has_devices = false;
-    bool has_clean = false;
-    bool has_teams = false;
     FILE *out = open_memstream(&text, &size);
 
     FLY_CHECK(out != NULL);
-    (void)fputs("name,region,address,cores,memory_bytes,status,cores_allocated,memory_allocated,"
-                "labels",
-                out);
-    for (size_t i = 0; i < file->n_rows; i++) {
-        has_devices = has_devices || file->rows[i]->devices[0] != '\0';
-        has_clean = has_clean || file->rows[i]->clean_s != 0;
-        has_teams = has_teams || file->rows[i]->teams[0] != '\0';
+    if (is_first) {
+        (void)fprintf(out,
+                      "name,region,address,cores,memory_bytes,status,cores_allocated,"
+                      "memory_allocated,labels%s%s%s\n",
+                      has.devices ? ",devices" : "", has.clean ? ",clean" : "",
+                      has.teams ? ",teams" : "");
     }
-    (void)fprintf(out, "%s%s%s\n", has_devices ? ",devices" : "", has_clean ? ",clean" : "",
-                  has_teams ? ",teams" : "");
-    for (size_t i = 0; i < file->n_rows; i++) {
-        const Fly__V1__MachineRow *row = file->rows[i];
+    for (size_t i = 0; i < page->n_rows; i++) {
+        const Fly__V1__MachineRow *row = page->rows[i];
         const char *const cells[] = {row->name, row->region, row->address};
         for (size_t k = 0; k < FLY_ARRAY_COUNT(cells); k++) {
             csv_put_cell(out, cells[k], ',');
@@ -123,11 +118,11 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
         (void)fprintf(out, "%u,%" PRIu64 ",%s,%u,%" PRIu64 ",", row->cores, row->memory_bytes,
                       status_of(row), row->cores_allocated, row->memory_allocated_bytes);
         csv_put_cell(out, row->labels, ' ');
-        if (has_devices) {
+        if (has.devices) {
             (void)putc_unlocked(',', out);
             csv_put_cell(out, row->devices, ' ');
         }
-        if (has_clean) {
+        if (has.clean) {
             (void)putc_unlocked(',', out);
         }
         if (row->clean_s != 0) {
@@ -135,7 +130,7 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
             fly_duration_format(row->clean_s, clean);
             (void)fputs(clean, out);
         }
-        if (has_teams) {
+        if (has.teams) {
             (void)putc_unlocked(',', out);
             csv_put_cell(out, row->teams, ' ');
         }
@@ -143,4 +138,16 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
     }
     FLY_CHECK(fclose(out) == 0);
     return text;
+}
+
+char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
+{
+    struct machines_csv_columns has = {.devices = false};
+
+    for (size_t i = 0; i < file->n_rows; i++) {
+        has.devices |= file->rows[i]->devices[0] != '\0';
+        has.clean |= file->rows[i]->clean_s != 0;
+        has.teams |= file->rows[i]->teams[0] != '\0';
+    }
+    return shape_machines_csv_page(file, has, true);
 }
