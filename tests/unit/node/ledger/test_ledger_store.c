@@ -1,4 +1,5 @@
 /* ledger_store: how often a large ledger is written, and what its file has. */
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -126,7 +127,7 @@ static void await_disk(void)
     while (relied
                ? !is_written(store.file) && !is_written(store.recent_file)
                : !is_written(store.file) || (store.has_split && !is_written(store.recent_file))) {
-        (void)usleep(1000);
+        (void)sched_yield();
     }
     assert_true(ledger_store_has_cordons(&store));
 }
