@@ -34,16 +34,21 @@ static size_t row_bytes(const struct inventory_machine *row)
 
 /* Returns the text, which the reply borrows. Rows that the dashboard had to unpack and write itself
  * would cost it twice as much. */
-static char *turn_into_csv(const struct cluster_file *file, bool is_first,
+static char *turn_into_csv(struct file_replica *r, bool is_first,
                            Fly__V1__ExportMachinesReply *reply)
 {
-    struct machines_csv_columns has = {.devices = false};
+    const struct cluster_file *file = &r->shown;
 
-    for (size_t i = 0; i < file->count; i++) {
-        has.devices |= file->rows[i].devices[0] != '\0';
-        has.clean |= file->rows[i].clean_s != 0;
-        has.teams |= file->rows[i].teams[0] != '\0';
+    if (is_first || r->csv.version != file->version) {
+        memset(&r->csv, 0, sizeof r->csv);
+        r->csv.version = file->version;
+        for (size_t i = 0; i < file->count; i++) {
+            r->csv.devices |= file->rows[i].devices[0] != '\0';
+            r->csv.clean |= file->rows[i].clean_s != 0;
+            r->csv.teams |= file->rows[i].teams[0] != '\0';
+        }
     }
+    const struct machines_csv_columns has = {r->csv.devices, r->csv.clean, r->csv.teams};
     char *text = shape_machines_csv_page(reply, has, is_first);
     reply->csv = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
     reply->csv_rows = (uint32_t)reply->n_rows;
@@ -51,9 +56,10 @@ static char *turn_into_csv(const struct cluster_file *file, bool is_first,
     return text;
 }
 
-static void send_page(const struct cluster_file *file, struct rpc_call *call,
+static void send_page(struct file_replica *r, struct rpc_call *call,
                       const Fly__V1__ExportMachinesRequest *q, enum file_standing standing)
 {
+    const struct cluster_file *file = &r->shown;
     Fly__V1__ExportMachinesReply reply = FLY__V1__EXPORT_MACHINES_REPLY__INIT;
     const size_t most = q->csv ? CSV_PAGE_ROWS : PAGE_ROWS;
     const size_t limit = q->limit != 0 && q->limit < most ? q->limit : most;
@@ -69,7 +75,7 @@ static void send_page(const struct cluster_file *file, struct rpc_call *call,
         bytes += row_bytes(&file->rows[i]);
         reply.rows[reply.n_rows++] = file_row_message(&file->rows[i], &pool);
     }
-    char *text = q->csv ? turn_into_csv(file, q->offset == 0, &reply) : NULL;
+    char *text = q->csv ? turn_into_csv(r, q->offset == 0, &reply) : NULL;
     rpc_call_reply(call, &reply.base);
     free(text);
     pool_free(&pool);
@@ -117,7 +123,7 @@ static void await_confirmation(struct front *f, struct front_timer *timer)
                         "peer %s is still waiting for a copy of the machines file",
                         f->config.node_name);
     } else {
-        send_page(&r->shown, x->call, x->request, standing);
+        send_page(r, x->call, x->request, standing);
     }
     free(x);
 }
@@ -127,7 +133,7 @@ void file_serve_export(struct file_replica *r, const struct front_request *in)
     const Fly__V1__ExportMachinesRequest *q = in->message;
 
     if (q->offset != 0) {
-        send_page(&r->shown, in->call, q, FILE_UNCONFIRMED);
+        send_page(r, in->call, q, FILE_UNCONFIRMED);
         return;
     }
     struct exporting *x = malloc(sizeof *x);

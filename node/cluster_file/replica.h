@@ -49,6 +49,10 @@ struct file_replica {
     int64_t due_ms;   /* of the next turn that has work */
     struct cluster_file shown;
     uint64_t confirmation; /* on which shown.current rests */
+    struct {               /* export.c: the columns that the rows of this version need */
+        uint64_t version;
+        bool devices, clean, teams;
+    } csv;
 };
 
 struct file_replica *file_replica_create(struct front *f);
