@@ -399,9 +399,13 @@ static bool check_names(struct restoring *r)
     const Fly__V1__StartBackupRequest *q = r->job->request;
 
     for (size_t i = 0; q->app[0] != '\0' && i < r->plan.n_apps; i++) {
+        const Fly__V1__App *saved = r->plan.apps[i]->record;
         Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
-        request.name = r->plan.apps[i]->record->name;
-        request.owner = r->plan.apps[i]->record->owner;
+        if (backup_app_is_pending(saved) && !saved->created) {
+            continue; /* what a failed deploy has left holds no name */
+        }
+        request.name = saved->name;
+        request.owner = saved->owner;
         request.with_pending = true;
         const Fly__V1__GetAppReply *got = backup_call(r->job, &rpc_apps_get, &request.base);
         if (got == NULL) {

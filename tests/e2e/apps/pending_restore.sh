@@ -59,6 +59,11 @@ expect_text "$out" "--private of the failed deploy"
 bob app_is shop "$only_failed"
 app_is shop '.state != "pending"'
 
+step "such an app returns alone too, although its name is taken"
+admin expect_exit 0 flyrpc apps destroy shop --owner bob --purge
+admin expect_exit 0 flyrpc backup restore --app shop --owner bob
+bob app_is shop "$only_failed"
+
 step "a newer backup without a release does not hide the release, which replaces saved values unasked"
 expect_exit 0 flyrpc apps destroy shop --purge
 fail_deploy shop
