@@ -190,6 +190,10 @@ void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved);
 bool restore_releases(struct restoring *r, const Fly__V1__SavedApp *saved,
                       Fly__V1__Workload *const *workloads, size_t count, uint32_t slice);
 
+/* restore_secrecy.c. `workloads` are those of the release that replaces the one of `live`. */
+void restore_keep_hidden(struct restoring *r, const Fly__V1__App *live,
+                         Fly__V1__Workload *const *workloads, size_t count);
+
 /* restore_queues.c. Notes the outcome. */
 void restore_queue(struct restoring *r, const Fly__V1__SavedQueue *saved);
 

@@ -322,6 +322,9 @@ static bool prepare(struct app_restore *a)
     if (live == NULL || !restore_check_sharing(a->r, a->app) || !adapt_releases(a, live)) {
         return false;
     }
+    if (live->current != NULL) {
+        restore_keep_hidden(a->r, live, a->workloads, a->n_workloads);
+    }
     mark_shared_volumes(a);
     follow_volumes(a);
     const Fly__V1__ChangeAppReply *plan = submit(a, true);

@@ -5,6 +5,7 @@
 #include "client/cli/print.h"
 #include "client/deploy/builder/build_log.h"
 #include "client/deploy/rollout/first_limits.h"
+#include "client/deploy/rollout/former_secrets.h"
 #include "client/deploy/rollout/rollout.h"
 #include "client/deploy/rollout/stage.h"
 #include "proto/base/id.h"
@@ -90,8 +91,9 @@ int preset_store(struct deploy_target *t)
     struct deploy_staged staged = {.count = 0};
     struct rpc_reply plan = {0};
     struct rpc_reply reply = {0};
-    int code = submit(t, &preset, NULL, &plan);
+    int code = former_secrets_record(t);
 
+    code = code == EXIT_DONE ? submit(t, &preset, NULL, &plan) : code;
     if (code == EXIT_DONE) {
         code = deploy_stage(t, (const Fly__V1__ChangeAppReply *)plan.message, &staged);
         const bool is_staged = code == EXIT_DONE;

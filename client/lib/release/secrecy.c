@@ -223,13 +223,24 @@ static bool is_in_a_variable(struct secrecy_release release, const json_t *finge
     return false;
 }
 
+static void append_recorded(json_t *former, struct secrecy_release release)
+{
+    json_t *record = release.count > 0 ? read_record(release.processes[0]) : NULL;
+    const json_t *recorded = json_object_get(record, SECRECY_FORMER);
+
+    for (size_t i = 0; i < json_array_size(recorded); i++) {
+        remove_equal(former, json_array_get(recorded, i));
+        (void)json_array_append(former, json_array_get(recorded, i));
+    }
+    json_decref(record);
+}
+
 json_t *secrecy_former(struct secrecy_release before, struct secrecy_release after, bool publishes)
 {
-    json_t *record = before.count > 0 ? read_record(before.processes[0]) : NULL;
     json_t *former = json_array();
 
-    (void)json_array_extend(former, json_object_get(record, SECRECY_FORMER));
-    json_decref(record);
+    append_recorded(former, after); /* a restored release has its own */
+    append_recorded(former, before);
     update_with_present(former, before, true);
     update_with_present(former, after, false);
     for (size_t i = 0; publishes && i < after.count; i++) {

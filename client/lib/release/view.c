@@ -368,6 +368,20 @@ static char *private_value(const struct summary_entry *e, const struct summary_p
     return text;
 }
 
+/* Whether the variable has become a secret. That may be too short for a search. */
+static bool has_as_secret(const struct release_view *release, const char *name, const char *value)
+{
+    for (size_t i = 0; i < release->count; i++) {
+        const Fly__V1__Workload *all = release->processes[i].variables;
+        const Fly__V1__Variable *v = summary_variable(
+            &(struct summary_process){.env = all->env, .env_count = all->n_env}, name);
+        if (v != NULL && v->secret && strcmp(v->value, value) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static json_t *value_of(const struct diff *d, const struct summary_entry *e,
                         const struct summary_process *p, const char *public)
 {
@@ -377,7 +391,7 @@ static json_t *value_of(const struct diff *d, const struct summary_entry *e,
     char *text = p != NULL ? private_value(e, p) : NULL;
     bool is_hidden = text == NULL;
     for (size_t i = 0; !is_hidden && i < FLY_ARRAY_COUNT(d->releases); i++) {
-        is_hidden = reveals(d->releases[i], text);
+        is_hidden = reveals(d->releases[i], text) || has_as_secret(d->releases[i], e->name, text);
     }
     json_t *value = is_hidden ? json_null() : whole_text(text);
     free(text);
