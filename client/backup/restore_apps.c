@@ -279,6 +279,41 @@ static const char *lost_volume(const struct app_restore *a)
     return NULL;
 }
 
+/* A host of the app's replicas that does not answer, and has not been given up; NULL: none. */
+static const char *find_silent_host(const struct restoring *r, const Fly__V1__AppStatus *status,
+                                    const Fly__V1__TrashReply *told)
+{
+    for (size_t i = 0; i < status->n_unreachable; i++) {
+        if (backup_names_include(r->volumes->unreachable, r->volumes->n_unreachable,
+                                 status->unreachable[i])) {
+            return status->unreachable[i];
+        }
+    }
+    return written_text_silent_host(told, status);
+}
+
+static bool check_trash(const struct restoring *r, const Fly__V1__AppStatus *status,
+                        const Fly__V1__TrashReply *told)
+{
+    const char *silent = find_silent_host(r, status, told);
+
+    if (silent != NULL || (told == NULL && status->n_replicas > 0)) {
+        return backup_fail(r->job, FLY_UNAVAILABLE,
+                           "%s%s does not answer, so its trash may lose the files that the app has "
+                           "written outside its volumes: try again when it is back, or add --purge",
+                           silent != NULL ? "host " : "a host", silent != NULL ? silent : "");
+    }
+    for (size_t i = 0; told != NULL && i < told->n_entries; i++) {
+        if (told->entries[i]->trash_is_full) {
+            return backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                               "host %s cannot keep the files that the app has written outside its "
+                               "volumes in its trash: free disk space there, or add --purge",
+                               told->entries[i]->machine);
+        }
+    }
+    return true;
+}
+
 /* The new replicas replace the files that the present ones have written outside their volumes. */
 static bool trash_keeps_written_files(const struct app_restore *a)
 {
@@ -288,21 +323,14 @@ static bool trash_keeps_written_files(const struct app_restore *a)
     struct app_view view = {0};
     const enum fly_status status =
         app_try_get(job->command, a->app->owner, a->app->name, &view, &failure);
-    bool keeps = true;
+    bool keeps = false;
 
     if (status == FLY_OK) {
         written_find(job->command, view.status, &written);
+        keeps = check_trash(a->r, view.status, (const Fly__V1__TrashReply *)written.message);
     } else {
         keeps = backup_fail(job, status, "cannot read the app that it would replace: %s",
                             failure.message);
-    }
-    const Fly__V1__TrashReply *told = (const Fly__V1__TrashReply *)written.message;
-    for (size_t i = 0; told != NULL && i < told->n_entries && keeps; i++) {
-        keeps = !told->entries[i]->trash_is_full ||
-                backup_fail(job, FLY_FAILED_PRECONDITION,
-                            "host %s cannot keep the files that the app has written outside its "
-                            "volumes in its trash: free disk space there, or add --purge",
-                            told->entries[i]->machine);
     }
     rpc_reply_fini(&written);
     failure_fini(&failure);

@@ -40,7 +40,7 @@ static const Fly__V1__TrashReply *entries_of(const struct rpc_reply *reply)
 
 static bool is_incomplete(const Fly__V1__AppStatus *status, const struct rpc_reply *reply)
 {
-    return written_text_is_incomplete(entries_of(reply), status);
+    return written_text_silent_host(entries_of(reply), status) != NULL;
 }
 
 void written_find(struct command *command, const Fly__V1__AppStatus *status,

@@ -10,17 +10,18 @@ enum { LIST_SIZE = 1024, NAMES_SHOWN = 3, REPLICAS_SHOWN = 4 };
 
 #define SAY(lines, ...) (void)json_array_append_new(lines, json_sprintf(__VA_ARGS__))
 
-bool written_text_is_incomplete(const Fly__V1__TrashReply *told, const Fly__V1__AppStatus *status)
+const char *written_text_silent_host(const Fly__V1__TrashReply *told,
+                                     const Fly__V1__AppStatus *status)
 {
     for (size_t i = 0; told != NULL && i < told->n_unreachable; i++) {
         for (size_t k = 0; k < status->n_replicas; k++) {
             const Fly__V1__Vm *vm = status->replicas[k]->vm;
             if (vm != NULL && strcmp(vm->node, told->unreachable[i]) == 0) {
-                return true;
+                return told->unreachable[i];
             }
         }
     }
-    return false;
+    return NULL;
 }
 
 /* Hosts call the main process "". `release` may be NULL. */

@@ -36,8 +36,9 @@ struct written_change {
     void *user;
 };
 
-/* Whether a host of the app's replicas has not answered. */
-bool written_text_is_incomplete(const Fly__V1__TrashReply *told, const Fly__V1__AppStatus *status);
+/* A host of the app's replicas that has not answered; NULL: there is none. */
+const char *written_text_silent_host(const Fly__V1__TrashReply *told,
+                                     const Fly__V1__AppStatus *status);
 /* Returns an array of warnings and advice, which the caller owns. */
 json_t *written_text_of_change(const Fly__V1__TrashReply *told,
                                const struct written_change *change);

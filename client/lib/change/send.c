@@ -117,7 +117,7 @@ static void on_written(struct app_change *c)
 {
     const Fly__V1__TrashReply *told = (const Fly__V1__TrashReply *)c->reply.message;
 
-    if (told == NULL || written_text_is_incomplete(told, c->at->known.before)) {
+    if (told == NULL || written_text_silent_host(told, c->at->known.before) != NULL) {
         change_say(c, NOTICE_LEVEL(NOTE), "written_unknown", c->at->name, WRITTEN_UNKNOWN);
     }
     rpc_reply_move(&c->at->written, &c->reply);
