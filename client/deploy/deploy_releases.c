@@ -302,11 +302,11 @@ int deploy_release_read(struct program *program, struct command *command, const 
             }
         }
         if (!found) {
+            const char *absent = ABSENT_HOST(told);
             command_say(command, "release %u of %s cannot be read: %s%s", number, app,
-                        told->n_unreachable > 0 ? "this host does not answer: "
-                                                : "deploy the app again",
-                        told->n_unreachable > 0 ? told->unreachable[0] : "");
-            code = told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_ERROR;
+                        absent != NULL ? "this host does not answer: " : "deploy the app again",
+                        absent != NULL ? absent : "");
+            code = absent != NULL ? EXIT_TRY_AGAIN : EXIT_ERROR;
         }
     }
     rpc_reply_fini(&reply);

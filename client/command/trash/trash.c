@@ -201,6 +201,9 @@ static const Fly__V1__TrashEntry *find_entry(const struct command *command,
         found = found == NULL || e->evicted_ms == 0 ? e : found;
     }
     if (found != NULL && (strcmp(found->id, word) == 0 || told->n_unreachable == 0)) {
+        if (strcmp(found->id, word) != 0) { /* such a host may have another entry of the name */
+            (void)trash_say_hosts(command, told);
+        }
         return found;
     }
     (void)trash_say_hosts(command, told);
