@@ -30,6 +30,7 @@ step "apps of two users, an entry of the trash, a volume without an app, and job
 mkdir "$tmp/shop"
 echo 'worker: exec sleep 100000' >"$tmp/shop/Procfile"
 expect_exit 0 flyrpc deploy "$tmp/shop" --min-uptime 1s
+expect_exit 0 flyrpc apps set shop --schedule 'tidy=@daily true'
 expect_exit 0 flyrpc secrets set shop KEY=hunter2-xyzzy
 expect_exit 0 flyrpc env set shop URL=pg://ada:hunter2-xyzzy@db MODE=new
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/front/state" --subject bob --scope regions,launch,run,read,destroy) \
@@ -45,7 +46,7 @@ expect_exit 0 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/backups" s
 RESTIC_PASSWORD=staple expect_exit 0 flyrpc backup setup "$tmp/backups"
 
 stop_host() {
-    expect_exit 0 flyrpc apps destroy shop
+    expect_exit 0 flyrpc apps stop shop
     expect_exit 0 flyrpc apps destroy bobs --yes
     stop_node storeroom
 }

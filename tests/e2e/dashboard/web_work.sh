@@ -6,8 +6,14 @@
 
 free_port
 export DASH_URL=http://127.0.0.1:$port
-start_node a --http "127.0.0.1:$port"
-use a run,read,watch
+cluster_init front --region SIN --roles-for-join peer
+start_member front --http "${DASH_URL#http://}"
+for peer in attic cellar; do
+    cluster_join "$peer" --roles peer --region SIN
+    start_member "$peer"
+done
+use_edges run,read,watch front
+wait_for 60 "all slices" flyrpc work stats
 export DASH_TOKEN=$FLYRPC_TOKEN
 expect_exit 0 flyrpc work put thumbs --data bad
 expect_exit 0 flyrpc work run thumbs --once -- sh -c 'echo no such picture >&2; exit 65'
@@ -15,5 +21,14 @@ for i in 1 2 3; do
     expect_exit 0 flyrpc work put thumbs --data "$i"
 done
 
-step "queues, a failed job that is tried again, and one that is cancelled"
-browse work 1200
+start_worker() {
+    expect_exit 0 flyrpc work put slow --data 1
+    flyrpc work run slow --once -- sleep 3600 >"$tmp/worker.log" 2>&1 </dev/null &
+}
+stop_peers() {
+    stop_node attic
+    stop_node cellar
+}
+
+step "queues, a failed job that is tried again, cancelled jobs, and two of three peers that are stopped"
+direct work 1200

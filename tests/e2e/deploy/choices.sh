@@ -214,6 +214,7 @@ runs shop web
 rm index.html
 expect_exit 1 push shop -o unset=subdirectory
 expect_text "$err" "cannot detect a start command"
+expect_text "$err" "a static site needs an index.html"
 expect_exit 0 flyrpc apps destroy shop --yes
 
 step "a program that becomes a project is told how to keep its volume"

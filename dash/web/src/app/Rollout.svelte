@@ -34,7 +34,7 @@
   const isListed = $derived(pane === 'releases' && failure !== null && failure.release !== null)
   let dismissed = $state('')
   const warnings = $derived(progressOf(notices).warnings)
-  const outcome = $derived(page.describe?.(page.detail?.release ?? 0) ?? '')
+  const outcome = $derived(page.describe?.(Number(page.progress?.result['release'])) ?? '')
   const changed = $derived(!page.quiet && page.progress?.ended === true && page.progress.code === 0 && (outcome !== '' || summaryOf(page.progress.result, true).lines.length + warnings.length > 0))
   let refused = $state('')
 

@@ -1,5 +1,5 @@
 /* work - queues in the page: their depth, a job that failed and is tried again, and one that is cancelled. */
-import { browser, check, page, signIn, url } from './lib.mjs'
+import { browser, check, order, page, signIn, url } from './lib.mjs'
 
 const chrome = await browser()
 try {
@@ -27,6 +27,16 @@ try {
   await one.locator('[data-job]').first().getByRole('button', { name: 'Cancel' }).click()
   await one.locator('[data-job]', { hasText: 'it was cancelled' }).waitFor()
   check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
+
+  await order('start_worker')
+  await one.goto(`${url}/work?q=slow`)
+  await one.locator('[data-job]', { hasText: 'working for' }).getByRole('button', { name: 'Cancel' }).click()
+  await one.locator('[data-outcome]', { hasText: 'runs on until the worker notices' }).waitFor()
+
+  await order('stop_peers')
+  await one.goto(`${url}/work`)
+  await one.locator('[data-absent]', { hasText: 'attic and cellar' }).waitFor()
+  check(!(await one.innerText('main')).includes('No queues'), 'the queues are called empty')
   console.log('queues in the page are right')
 } finally {
   await chrome.close()
