@@ -19,6 +19,8 @@
 
   /** Beyond this many days, only Mondays have room for a name. */
   const NAMED_MAX = 10
+  /** About a screen's worth of lanes. The others follow once these are painted. */
+  const FIRST = 12
 
   const view = $derived(timeline.question.view)
   const period = $derived(timeline.question.period)
@@ -26,6 +28,15 @@
   const hours = $derived(hoursOf(view, stepHours))
   const dayOfWeek = ({ fromMs }: Period): number => new Date(fromMs).getDay()
   const named = $derived(days.length > NAMED_MAX ? days.filter((day, i) => i === 0 || dayOfWeek(day) === 1) : days)
+
+  const choice = $derived([timeline.question.search, timeline.question.show, period?.fromMs, period?.toMs].join())
+  let painted = $state<string>()
+  $effect(() => {
+    const shown = choice
+    const frame = window.requestAnimationFrame(() => window.setTimeout(() => (painted = shown)))
+    return () => window.cancelAnimationFrame(frame)
+  })
+  const lanes = $derived(painted === choice ? timeline.lanes : timeline.lanes.slice(0, FIRST))
 
   function band(colour: string, from: string, to: string): string {
     return `linear-gradient(90deg, transparent ${from}, ${colour} ${from} ${to}, transparent ${to})`
@@ -68,7 +79,7 @@
     </tr>
   </thead>
   <tbody>
-    {#each timeline.lanes as lane (lane.machine.index)}<Lane {lane} {view} {now} {period} {isOutdated} {onreserve} />{/each}
+    {#each lanes as lane (lane.machine.index)}<Lane {lane} {view} {now} {period} {isOutdated} {onreserve} />{/each}
   </tbody>
 </table>
 
