@@ -45,6 +45,7 @@ struct search {
     const char *caller;   /* "": unknown */
     bool only_own;        /* the names of other users' VMs do not fit */
     uint32_t own_count;   /* of the caller's VMs that have the name */
+    bool own_maintenance; /* one of them is that, which may have a part that is late */
     uint32_t named_count; /* of all VMs that have it */
     uint32_t visit_count; /* of those of which the caller is a guest */
     char visit[VMID_TEXT_SIZE];
@@ -125,6 +126,7 @@ static void look_at(void *user, const Fly__V1__Vm *vm)
         hint[0] = '\0';
     }
     search->own_count += exact && is_own;
+    search->own_maintenance |= exact && is_own && vm->maintenance;
     search->named_count += exact;
     if (exact && guests_have(vm->guests, search->caller)) {
         search->visit_count++;
@@ -405,19 +407,29 @@ static bool is_sure_id(const struct command *command, const char *id)
     return strlen(id) == VMID_DIGITS || (id[0] != '\0' && command->nameless);
 }
 
+static size_t count_started(const struct name_group *group)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < group->count; i++) {
+        count += group->vms[i]->state != FLY__V1__VM_STATE__VM_STATE_BOOKED;
+    }
+    return count;
+}
+
 /* Whether the name covers the caller's bookings, or several VMs that are all reservations. */
 static bool take_group(struct command *command, const struct search *search, enum vm_group_use use,
                        struct vm_group *group)
 {
-    const bool is_several = search->own_count > 1 && search->count == search->own_count &&
-                            search->on_machine.own_count == 0;
+    const bool is_several = (search->own_count > 1 || search->own_maintenance) &&
+                            search->count == search->own_count && search->on_machine.own_count == 0;
 
     if ((!is_several && search->own_count > 0) || search->copy_count > 0 || search->only_app ||
         search->listing.is_partial || search->caller[0] == '\0' ||
         !vm_group_take(command, search->name, use, search->rivals, group)) {
         return false;
     }
-    if (is_several && (group->named.is_booked || group->named.count != search->own_count)) {
+    if (is_several && count_started(&group->named) != search->own_count) {
         name_group_fini(&group->named);
         return false;
     }

@@ -195,6 +195,44 @@ wait_for 30 "its start" has_started
 expect_exit 0 flyrpc machines maintain held closed --at now --until +30m --reason smoke
 expect_exit 0 flyrpc destroy urgent --yes
 
+step "it starts on a machine that is down, is only an admin's, and destroy also ends what is late"
+expect_exit 0 flyrpc machines maintain broken --at now --until +1h --reason repair --json
+id[repair]=$(json_get '.machines[0].vm')
+wait_for 30 "its start" vm_is repair '.state == "started"'
+takes ana late soon
+expect_exit 0 launch "\"candidates\": [\"soon\"], \"name\": \"maintenance\", \"startsAtMs\": $(date +%s)000, \"ttlS\": 3600"
+expect_exit 0 flyrpc machines maintain broken --at +1d --until +1h --reason repair --name maintenance --json
+id[tomorrow]=$(json_get '.machines[0].vm')
+expect_exit 1 flyrpc give "${id[repair]}" ana
+expect_exit 1 flyrpc reschedule "${id[tomorrow]}" --at +2d
+expect_exit 0 flyrpc allow "${id[repair]}" ana
+as ana expect_exit 77 flyrpc extend "${id[repair]}" 2h
+tokens[demoted]=$(user_token admin regions,launch,read,destroy)
+as demoted expect_exit 77 flyrpc extend "${id[repair]}" 2h
+expect_exit 0 flyrpc extend "${id[repair]}" 2h
+expect_exit 0 flyrpc destroy maintenance --yes
+expect_equal "$(maintenances 'map(select(.name == "maintenance").id)')" "[\"${id[tomorrow]}\"]"
+expect_exit 1 flyrpc destroy maintenance --yes
+expect_exit 0 flyrpc destroy maintenance --booked --yes
+machines_are 'any(.name == "broken" and .state == "down")' || fail "the maintenance has opened a dead machine"
+expect_exit 0 flyrpc destroy "${id[late]}" --yes
+
+step "it takes one machine of a group, a reservation with a guest and an offer, and a used name"
+as ben expect_exit 0 flyrpc reserve asked soon --name class --at "$(minute 170)" --until "$(minute 200)"
+expect_exit 0 flyrpc destroy "${id[slipped]}" --yes
+takes ana offered asked --until "$(minute 160)"
+as ana expect_exit 0 flyrpc allow "${id[offered]}" ben
+as ana expect_exit 0 flyrpc give "${id[offered]}" ben
+expect_exit 0 flyrpc machines maintain asked "${period[@]}" --reason fans --yes --json
+expect_json '.name == "maintenance" and (.machines[0] | (.shorten | length) == 1 and (.cancel | length) == 1)'
+expect_vm offered "($(ends_at 120)) and .guests == [\"ben\"]"
+takes ben taken --take asked
+expect_vm taken "$(ends_at 120)"
+as ben expect_exit 0 flyrpc status class --json
+expect_json '.machine == "soon"'
+as ben expect_exit 0 flyrpc destroy class --yes
+expect_exit 0 flyrpc destroy maintenance --yes
+
 step "the HTTP API has the same plan"
 takes ana web web
 body=$(jq -cn --arg from "$(minute 120)" --arg to "$(minute 180)" '{machines: ["web", "soon"], starts_at: $from, ends_at: $to, reason: "dust"}')
