@@ -402,7 +402,7 @@ void devices_put(struct fly_writer *w, const struct devices *d)
     }
 }
 
-void devices_get(struct fly_reader *r, struct devices *out)
+static void get_kinds(struct fly_reader *r, struct devices *out, bool may_lack_held)
 {
     const size_t count = fly_get_u8(r);
 
@@ -413,11 +413,25 @@ void devices_get(struct fly_reader *r, struct devices *out)
         fly_get_string8(r, kind->name, sizeof kind->name);
         kind->count = fly_get_u8(r);
         kind->numbers = fly_get_u64(r);
+        if (may_lack_held && (kind->numbers & ~lowest(kind->count)) == 0) {
+            kind->numbers = lowest(kind->count);
+        }
         r->failed = r->failed || !device_kind_ok(kind->name, strlen(kind->name)) ||
                     kind->count == 0 || kind->count != bits(kind->numbers) ||
                     (i > 0 && strcmp(kind[-1].name, kind->name) >= 0);
     }
     r->failed = r->failed || total_of(out) > DEVICES_MAX;
+}
+
+void devices_get(struct fly_reader *r, struct devices *out)
+{
+    get_kinds(r, out, false);
+}
+
+void devices_get_cleaned(struct fly_reader *r, struct devices *out)
+{
+    get_kinds(r, out, true);
+    devices_find_gaps(out);
 }
 
 void devices_find_gaps(struct devices *machine)

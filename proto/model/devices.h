@@ -101,6 +101,8 @@ size_t devices_kind_count(const struct devices *d);
 void devices_put(struct fly_writer *w, const struct devices *d);
 /* An impossible set fails the reader. */
 void devices_get(struct fly_reader *r, struct devices *out);
+/* Those of a whole machine's cleaning, from which 0.20.0 left out the numbers that shares held. */
+void devices_get_cleaned(struct fly_reader *r, struct devices *out);
 /* A machine is stored with all its devices free. This restores its gaps from those numbers. */
 void devices_find_gaps(struct devices *machine);
 

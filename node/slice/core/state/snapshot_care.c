@@ -58,10 +58,7 @@ static bool get_cleaning(struct fly_reader *r, struct cleaning *c)
     c->whole = whole == 1;
     fly_get_string8(r, c->subject, sizeof c->subject);
     fly_get_string8(r, c->name, sizeof c->name);
-    devices_get(r, &c->devices);
-    if (c->whole) {
-        devices_find_gaps(&c->devices);
-    }
+    (c->whole ? devices_get_cleaned : devices_get)(r, &c->devices);
     return !r->failed && whole <= 1 && c->vm >> 60 == 0 && is_time(c->ended_ms) && c->cores >= 1 &&
            c->cores <= SLICE_MACHINE_CORES_MAX && c->memory_bytes >= 1 &&
            mp_text_ok(c->subject, strlen(c->subject));

@@ -11,6 +11,7 @@
 
 #include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/snapshot.h"
+#include "proto/model/devices.h"
 
 enum { RECORDS = 16, DAY_MS = 25 * 3600 * 1000 };
 
@@ -231,6 +232,55 @@ static void test_a_loss_replaces_the_cleanings_of_shares(void **state)
     expect_cleaning_opens();
 }
 
+static void lose_entries_beside_a_gpu(const char *row)
+{
+    struct command equip = {.type = COMMAND_MACHINE_EQUIP, .name = "m"};
+    struct command share = {
+        .type = COMMAND_LAUNCH, .subject = "ana", .cores = 1, .memory_bytes = 1};
+
+    assert_int_equal(devices_parse_row(row, &equip.terms.devices, NULL), FLY_OK);
+    assert_int_equal(apply(equip), SLICE_OK);
+    assert_true(key_from_text("gpu", &share.key));
+    share.terms.reserved = true;
+    assert_int_equal(devices_parse("gpu", &share.terms.devices, NULL), FLY_OK);
+    assert_int_equal(apply(share), SLICE_OK);
+    lose_entries();
+}
+
+static void test_a_cleaning_has_the_gpus_that_shares_hold(void **state)
+{
+    (void)state;
+    lose_entries_beside_a_gpu("gpu=[0 1 3]");
+    restart_from_snapshot();
+    assert_int_equal(slice_care_at(slice, 0)->last.devices.kinds[0].numbers, 0xb);
+    restart_from_snapshot();
+    assert_int_equal(slice_care_at(slice, 0)->last.devices.kinds[0].numbers, 0xb);
+}
+
+/* As 0.20.0 wrote it. */
+static void test_a_stored_cleaning_may_lack_those_gpus(void **state)
+{
+    (void)state;
+    lose_entries_beside_a_gpu("gpu=4");
+    struct slice_view *view = slice_view_take(slice);
+    uint8_t *bytes = malloc(snapshot_size_max(view));
+    const size_t size = snapshot_encode(view, bytes, snapshot_size_max(view));
+    size_t at = size - 5;
+    slice_view_drop(slice, view);
+
+    while (memcmp(bytes + at, "\3gpu\4", 5) != 0) {
+        at--;
+    }
+    uint8_t *numbers = memchr(bytes + at + 5, 0xf, 8);
+    assert_non_null(numbers);
+    *numbers = 0xe;
+    free(slice);
+    slice = state_create();
+    assert_int_equal(snapshot_decode(slice, bytes, size, NULL), FLY_OK);
+    assert_int_equal(slice_care_at(slice, 0)->last.devices.kinds[0].numbers, 0xf);
+    free(bytes);
+}
+
 static uint64_t overflow_the_table(void)
 {
     const uint64_t stays = launch(true);
@@ -299,6 +349,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_events_carry_the_care, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_loss_soils_every_machine, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_loss_replaces_the_cleanings_of_shares, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_cleaning_has_the_gpus_that_shares_hold, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_stored_cleaning_may_lack_those_gpus, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_snapshots, set_up, tear_down),
     };
