@@ -34,12 +34,19 @@ static const char before_command[] =
 static const char after_command[] = "); set -- $? $!; connected && kill -KILL $2; exit $1";
 
 /* - The signal's number depends on the architecture.
+ * - 8 is the bit of SIGILL, and 8216 adds those of SIGTRAP and SIGALRM: see descendants.c.
+ * - `a` lists the processes with a handler below them.
  * - A process may overwrite its environment, so its ancestors' marks count too. */
 static const char send_warning[] =
     "n=1; while [ $n -lt 32 ] && [ \"$(kill -l $n)\" != USR1 ]; do n=$((n+1)); done; "
-    "look() { read -r l </proc/$1/stat && set -- ${l##*) } && u=$2 c=$((${32} >> (n-1) & 1)); }; "
-    "for t in 1 2 3 4 5 6 7 8 9 10; do s=; m=$(grep -l $mark /proc/[0-9]*/environ); "
-    "for d in /proc/[0-9]*; do p=${d#/proc/}; [ -O $d ] && look $p && [ $c = 1 ] || continue; "
+    "look() { i=$1; read -r l </proc/$i/stat && set -- ${l##*) } || return; "
+    "u=$2 c=$(((${32} | (${30} & 8 ? 0 : ${30})) >> (n-1) & 1)); "
+    "case $a in */$i/*) [ $((${32} & 8216)) != 8216 ] || c=0;; esac; }; "
+    "handles() { p=${1#/proc/}; [ -O $1 ] && look $p && [ $c = 1 ]; }; "
+    "for t in 1 2 3 4 5 6 7 8 9 10; do s= a=; m=$(grep -l $mark /proc/[0-9]*/environ); "
+    "for d in /proc/[0-9]*; do handles $d || continue; "
+    "while [ $u -gt 1 ] && a=$a/$u/ && look $u; do :; done; done; "
+    "for d in /proc/[0-9]*; do handles $d || continue; "
     "q=$p h= top=; while [ $q -gt 1 ] && look $q; do [ $c = 0 ] || h=$q; "
     "case $m in */$q/*) top=$h;; esac; q=$u; done; "
     "[ \"$top\" = $p ] && s=\"$s $p\"; done; "

@@ -19,6 +19,7 @@ enum { /* as proc(5) numbers them */
        FIELD_STATE = 3,
        FIELD_PARENT = 4,
        FIELD_GROUP = 5,
+       FIELD_BLOCKED = 32,
        FIELD_IGNORED = 33,
        FIELD_CAUGHT = 34,
        FIELD_ARGUMENTS_BEGIN = 48,
@@ -31,9 +32,12 @@ struct process {
     pid_t pid;
     pid_t parent;
     pid_t group;
-    uint64_t ignored; /* a bit for each signal */
+    uint64_t blocked; /* a bit for each signal */
+    uint64_t ignored;
     uint64_t caught;
     bool zombie;
+    bool has_handler_below; /* these two are for descendants_signal_handlers */
+    bool is_served;         /* it, or a process above it, has got the signal */
 };
 
 bool descendants_adopt(void)
@@ -100,6 +104,7 @@ static bool read_process(int proc, const char *name, struct process *process)
     *process = (struct process){.pid = (pid_t)strtol(name, NULL, 10),
                                 .parent = (pid_t)stat_number(fields, FIELD_PARENT),
                                 .group = (pid_t)stat_number(fields, FIELD_GROUP),
+                                .blocked = stat_number(fields, FIELD_BLOCKED),
                                 .ignored = stat_number(fields, FIELD_IGNORED),
                                 .caught = stat_number(fields, FIELD_CAUGHT),
                                 .zombie = fields[0] == 'Z'};
@@ -199,9 +204,14 @@ static bool shares_argument(pid_t process, const char *words)
     return shares;
 }
 
+static bool has_signal(uint64_t set, int number)
+{
+    return (set >> (number - 1) & 1) != 0;
+}
+
 static bool is_handling(const struct process *process, const struct descendants_reached *reached)
 {
-    return reached->signal != 0 && (process->ignored >> (reached->signal - 1) & 1) == 0 &&
+    return reached->signal != 0 && !has_signal(process->ignored, reached->signal) &&
            (reached->words != NULL ? shares_argument(process->pid, reached->words)
                                    : process->group == reached->group);
 }
@@ -219,22 +229,51 @@ void descendants_terminate(enum descendants_part part, const struct descendants_
     free(all);
 }
 
+/* A reader of a signalfd blocks the signal. A shell that forks, or the guard, blocks them all. */
+static bool awaits(const struct process *p, int number)
+{
+    return !p->zombie && (has_signal(p->caught, number) ||
+                          (has_signal(p->blocked, number) && !has_signal(p->blocked, SIGILL)));
+}
+
+/* Bash with a trap on EXIT does, and then dies of the signal. So does Go, which may drop it. */
+static bool catches_all(const struct process *p)
+{
+    return has_signal(p->caught, SIGILL) && has_signal(p->caught, SIGTRAP) &&
+           has_signal(p->caught, SIGALRM);
+}
+
+/* NULL: it is a child of this process. */
+static struct process *parent_of(struct process *all, const struct process *child)
+{
+    for (struct process *p = all; p < child; p++) {
+        if (p->pid == child->parent) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
 size_t descendants_signal_handlers(int number)
 {
-    const uint64_t bit = UINT64_C(1) << (number - 1);
     size_t found = 0;
     struct process *all = list_descendants(&found);
     size_t signalled = 0;
 
-    for (size_t i = 0; i < found; i++) {
-        bool is_below = false;
-        for (size_t k = 0; k < i && !is_below; k++) {
-            is_below = all[k].pid == all[i].parent && (all[k].caught & bit) != 0;
+    for (size_t i = found; i-- > 0;) {
+        struct process *parent = parent_of(all, &all[i]);
+        if (parent != NULL && (all[i].has_handler_below || awaits(&all[i], number))) {
+            parent->has_handler_below = true;
         }
-        const bool has_it = is_below || ((all[i].caught & bit) != 0 && !all[i].zombie &&
-                                         kill(all[i].pid, number) == 0);
-        signalled += has_it && !is_below;
-        all[i].caught = has_it ? bit : 0; /* for its children, which come later */
+    }
+    for (size_t i = 0; i < found; i++) {
+        struct process *p = &all[i];
+        const struct process *parent = parent_of(all, p);
+        p->is_served = parent != NULL && parent->is_served;
+        if (!p->is_served && awaits(p, number) && !(p->has_handler_below && catches_all(p))) {
+            p->is_served = kill(p->pid, number) == 0;
+            signalled += p->is_served;
+        }
     }
     free(all);
     return signalled;

@@ -20,7 +20,8 @@ bool descendants_only_children(pid_t one, pid_t other);
  * otherwise stays. `refused` may be NULL. */
 size_t descendants_signal(int number, pid_t *refused);
 /* Signals those that have a handler for it, but none below such a one. Returns how many. A shell
- * around the real program thus neither dies of the signal nor keeps it. */
+ * around the real program thus neither dies of the signal nor keeps it. A process that catches
+ * every signal yields to a handler below it. */
 size_t descendants_signal_handlers(int number);
 /* Whom a signal has reached already. */
 struct descendants_reached {

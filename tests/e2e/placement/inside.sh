@@ -115,4 +115,32 @@ expect_end "$client" 3
 expect_equal "$(grep -c checkpoint "$tmp/warned")" 2 "the warnings"
 as ana expect_exit 0 flyrpc reserve m1 --ttl 1h --warn 3599s -- sleep 3
 expect_text "$err" "has a handler"
+
+step "a waiting command follows its group to another time, and its warning passes Bash with a trap on EXIT"
+as ana expect_exit 0 flyrpc reserve m1 m2 --name class --at +5m --ttl 1h
+start class --in class --wait-for-room 10m --warn 10m -- bash -c 'trap : EXIT; "$0" "$1"; exit 3' "$tmp/train" "$tmp/class.stop"
+says class "waiting for the start"
+as ana expect_exit 0 flyrpc reschedule class --at +3s
+says class "working on m1 m2"
+expect_exit 0 flyrpc extend "$(flyrpc list --machine m2 --json | jq -r '.[0].id')" 5m --shorten
+says class checkpoint
+touch "$tmp/class.stop"
+expect_end "$client" 3
+
+step "the warning reaches Bash with both traps, and a program that blocks it"
+as ana expect_exit 5 flyrpc reserve --in class --warn 1h -- bash -c 'trap "exit 5" USR1; trap : EXIT; while sleep 0.1; do :; done'
+as ana expect_exit 0 flyrpc reserve --in class --warn 1h -- python3 -c 'import signal, time
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+while not signal.sigpending(): time.sleep(0.1)'
+
+step "a guest is refused, and a hand-over stops the command"
+as ana expect_exit 0 flyrpc allow class ben
+as ben expect_exit 1 flyrpc reserve --in m1 -- touch "$tmp/ran"
+as ben expect_exit 77 flyrpc reserve --in "$(flyrpc list --machine m1 --json | jq -r '.[0].id')" -- touch "$tmp/ran"
+[ ! -e "$tmp/ran" ] || fail "a guest's command has run"
+start given --in class -- "$tmp/train" "$tmp/never"
+says given working
+as ana expect_exit 0 flyrpc give m1 ben
+as ben expect_exit 0 flyrpc reserve --take m1
+expect_end "$client" 75
 stop_node a

@@ -52,6 +52,12 @@ for board in openssh dropbear; do
     expect_exit 0 as_user ana flyrpc destroy job --yes
 done
 
+step "a remote Bash with a trap on EXIT survives"
+start work reserve openssh --ttl 1h --lease 12s --name job --warn 10m -- flyrpc ssh -l lab -- bash -c "trap : EXIT; $train"
+expect_exit 0 as_user ana flyrpc extend job 5m --shorten
+expect_end "$client" 3
+expect_text "$tmp/work" checkpoint
+
 step "a remote command without a handler goes on"
 start work reserve openssh --ttl 1h --warn 3599s -- flyrpc ssh -l lab -- 'echo working; exec sleep 1000'
 wait_for 60 "the note" grep -q "has not reached" "$tmp/work"
