@@ -436,7 +436,7 @@ static int hold_inside(struct command *command, int64_t wait_ms)
 {
     struct inside inside = {.count = 0};
     struct hold hold = {.command = command, .leases = &inside.leases};
-    int code = inside_enter(&inside, command, wait_ms);
+    int code = inside_await(&inside, command, wait_ms);
 
     if (code == EXIT_DONE && !needs_no_call(hold.leases)) {
         explain(&hold, HOLD_TIME_UP, "the command has not run");

@@ -15,6 +15,7 @@
 enum {
     GRACE_MS = 5000, /* even without a wait: cron and the booking both begin on the minute */
     BEAT_MS = 300000,
+    SOON_MS = 250,
 };
 
 static void add_member(struct inside *in, const char *id)
@@ -199,7 +200,6 @@ static int refuse_unstarted(const struct command *command, const Fly__V1__Vm *vm
 struct waiting {
     int64_t until_ms; /* these two are of the boot clock */
     int64_t told_ms;
-    bool has_waited; /* for these members */
 };
 
 enum { GOES_ON = -1 };
@@ -217,8 +217,11 @@ static int await_start(struct inside *in, const char *user, struct waiting *w)
     if (!is_known && (!is_passing(leases->failure.status) || now_ms >= w->until_ms)) {
         return command_fail(command, &leases->failure);
     }
-    if (leases->cause == HOLD_ENDED && in->is_named && w->has_waited) {
-        w->has_waited = false; /* a booking that was moved has another id */
+    /* A moved booking has another id. A group moves one by one, so this may repeat. */
+    if (leases->cause == HOLD_ENDED && in->is_named && now_ms < w->until_ms) {
+        if (!session_pause(SOON_MS)) {
+            return EXIT_INTERRUPTED;
+        }
         w->told_ms = 0;
         code = find_members(in, command, user);
         return code == EXIT_DONE ? GOES_ON : code;
@@ -239,12 +242,11 @@ static int await_start(struct inside *in, const char *user, struct waiting *w)
         command_say(command, "waiting for the start of %s", holding_text(booked, text));
         w->told_ms = now_ms + BEAT_MS;
     }
-    w->has_waited = true;
-    const int64_t pause_ms = llabs(ahead_ms) < GRACE_MS ? 250 : leases_follow_ms(leases);
+    const int64_t pause_ms = llabs(ahead_ms) < GRACE_MS ? SOON_MS : leases_follow_ms(leases);
     return session_pause(pause_ms) ? GOES_ON : EXIT_INTERRUPTED;
 }
 
-int inside_enter(struct inside *in, struct command *command, int64_t wait_ms)
+int inside_await(struct inside *in, struct command *command, int64_t wait_ms)
 {
     struct waiting waiting = {.until_ms =
                                   fly_clock_boot_ms() + (wait_ms > GRACE_MS ? wait_ms : GRACE_MS)};

@@ -20,7 +20,7 @@ struct inside {
 
 /* Resolves the command's first word. Returns EXIT_DONE once each VM of `leases` is running, and
  * else the exit code of a failure that it has shown. */
-int inside_enter(struct inside *in, struct command *command, int64_t wait_ms);
+int inside_await(struct inside *in, struct command *command, int64_t wait_ms);
 void inside_fini(struct inside *in);
 
 #endif
