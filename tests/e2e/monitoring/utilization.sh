@@ -75,7 +75,7 @@ report "$from" "$second" --by machine --json
 expect_parts .unused 'map(select(.[3] == 100)[0]) == ["closed", "idle"] and all(.[]; .[1:3] == [0, 0])'
 expect_json '.rows == [] and (.unused | map(.name)) == ["closed", "dead", "idle", "new", "server", "whole"]'
 
-step "labels, filters, the table, CSV and HTTP"
+step "labels, filters, the table, CSV, HTTP and RPC"
 report "$since" "$until" --by machine-label --json
 expect_parts .rows '.[0] == ["pi", 25, 25, 25]'
 report "$since" "$until" --by machine --machine DEAD --json
@@ -94,4 +94,6 @@ dash GET "/v1/usage?since=$(utc "$since")&until=$(utc "$until")&by=machine&forma
 cmp "$out" "$tmp/csv" || fail "HTTP has another CSV"
 dash GET "/v1/usage?since=$(utc "$since")&until=$(utc "$until")&by=machine"
 expect_parts .unused '.[1] == ["dead", 0, 100, 0]'
+expect_exit 0 flyrpc rpc call fly.v1.Edge/Usage "{\"since_ms\": ${since}000, \"until_ms\": ${until}000, \"by\": \"USAGE_GROUP_MACHINE\"}"
+expect_json '(.rows | map(.utilization.fraction)) == [1, 0.25, 0.5] and (.unused | map(.name)) == ["closed", "dead", "idle"]'
 for name in b a; do stop_node "$name"; done
