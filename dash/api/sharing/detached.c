@@ -1,5 +1,4 @@
-#include "dash/api/sharing/detached.h"
-
+/* detached - the routes for detached waiters, and for the notices of reservations. */
 #include <string.h>
 #include <sys/random.h>
 
@@ -9,6 +8,7 @@
 #include "dash/api/conditions.h"
 #include "dash/api/launch_order.h"
 #include "dash/api/lifetime.h"
+#include "dash/api/sharing_routes.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/line.rpc.h"
 #include "proto/base/check.h"

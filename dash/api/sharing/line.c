@@ -1,5 +1,4 @@
-#include "dash/api/sharing/line.h"
-
+/* line - the routes of the line of launches that wait for room. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,6 +10,7 @@
 #include "dash/api/conditions.h"
 #include "dash/api/launch_order.h"
 #include "dash/api/lifetime.h"
+#include "dash/api/sharing_routes.h"
 #include "fly/v1/line.rpc.h"
 #include "proto/base/check.h"
 

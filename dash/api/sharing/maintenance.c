@@ -1,5 +1,4 @@
-#include "dash/api/sharing/maintenance.h"
-
+/* maintenance - the route that plans a maintenance, or carries it out. */
 #include <stdlib.h>
 
 #include "client/lib/maintenance/maintenance.h"
@@ -8,6 +7,7 @@
 #include "dash/api/input.h"
 #include "dash/api/lifetime.h"
 #include "dash/api/reading.h"
+#include "dash/api/sharing_routes.h"
 #include "proto/base/check.h"
 
 enum { MAINTENANCE_NAMES_MAX = 100000 };

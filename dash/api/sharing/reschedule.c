@@ -1,10 +1,10 @@
-#include "dash/api/sharing/reschedule.h"
-
+/* reschedule - POST /v1/bookings/{id}/reschedule */
 #include <string.h>
 
 #include "client/lib/rescheduling.h"
 #include "dash/api/lifetime.h"
 #include "dash/api/reading.h"
+#include "dash/api/sharing_routes.h"
 #include "proto/model/word_list.h"
 #include "proto/model/workload.h"
 

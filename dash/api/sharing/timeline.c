@@ -1,5 +1,9 @@
-#include "dash/api/sharing/timeline.h"
-
+/*
+ * timeline - GET /v1/timeline: the first machines of a search by name, each with its holders, its
+ * bookings, and the times at which it is free.
+ *
+ * The picture chooses the machines, so the slices are asked only about those of the answer.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +12,7 @@
 #include "dash/api/reading.h"
 #include "dash/api/sharing/holdings.h"
 #include "dash/api/sharing/lane.h"
+#include "dash/api/sharing_routes.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -1,9 +1,9 @@
-#include "dash/api/sharing/vm_access.h"
-
+/* vm_access - the routes for the guests and the offer of a reservation. */
 #include <stdio.h>
 #include <string.h>
 
 #include "dash/api/input.h"
+#include "dash/api/sharing_routes.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
