@@ -197,6 +197,7 @@ enum fly_status audit_event(struct audit_ledger *l, const struct event *event,
     case EVENT_VM_CHANGED:
     case EVENT_VM_BOOKED:
     case EVENT_VM_UNBOOKED:
+    case EVENT_VM_ACCESS:
         return FLY_OK;
     }
     return fly_error_set(error, FLY_INTERNAL, "strange: event %" PRIu64 " has type %u", event->seq,

@@ -65,7 +65,7 @@ static struct line_now now(void)
 
 static struct devices gpus_of(uint32_t count, uint32_t marked)
 {
-    return (struct devices){{{"gpu", count, (UINT64_C(1) << marked) - 1}}};
+    return (struct devices){{{"gpu", count, (UINT64_C(1) << marked) - 1, 0}}};
 }
 
 static int64_t clean_ms(uint32_t server)
