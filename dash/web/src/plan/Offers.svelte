@@ -1,5 +1,5 @@
 <!-- Offers - what would work instead of a refused request. Each button submits the form that it stands in. -->
-<script lang="ts" generics="T">
+<script lang="ts" generics="T extends object | number">
   import type { Offer } from './offers'
 
   /** `ontake` gets the request just before the submission, and null after it. */
