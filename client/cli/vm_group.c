@@ -74,10 +74,10 @@ static void look_at_ended(void *user, const Fly__V1__Vm *vm)
     e->found = e->found || (strcasecmp(vm->name, e->name) == 0 && !never_started && !gave_name);
 }
 
-/* A late or repeated clean-up finds its reservation gone, and must not cancel tomorrow's. */
-static bool may_have_ended(struct command *command, const char *name, const char *user,
-                           const struct name_group *bookings)
+bool vm_group_may_have_ended(struct command *command, const struct name_group *bookings)
 {
+    const char *name = bookings->vms[0]->name;
+    const char *user = bookings->vms[0]->subject;
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     struct ended ended = {.name = name, .booked_ms = INT64_MAX};
     struct vm_search search = {.visit = look_at_ended, .user = &ended};
@@ -109,8 +109,8 @@ static bool may_destroy_others(struct command *command, const struct token_claim
 }
 
 /* Why a plain destroy leaves these bookings alone; NULL: it cancels them. */
-static const char *find_doubt(struct command *command, const char *name,
-                              struct vm_group_rivals rivals, const struct name_group *bookings)
+static const char *find_doubt(struct command *command, struct vm_group_rivals rivals,
+                              const struct name_group *bookings)
 {
     const struct token_claims claims = claims_of(command);
 
@@ -120,7 +120,7 @@ static const char *find_doubt(struct command *command, const char *name,
     if (rivals.begins_id || (rivals.has_namesake && may_destroy_others(command, &claims))) {
         return "may mean another VM as well as a booking";
     }
-    return may_have_ended(command, name, claims.subject, bookings)
+    return vm_group_may_have_ended(command, bookings)
                ? "may mean a reservation that has already ended, as well as a booking"
                : NULL;
 }
@@ -141,7 +141,7 @@ bool vm_group_take(struct command *command, const char *name, enum vm_group_use 
         end_with(command, group, &failure);
     }
     const char *doubt = use == VM_GROUP_RELEASE && group->named.is_booked
-                            ? find_doubt(command, name, rivals, &group->named)
+                            ? find_doubt(command, rivals, &group->named)
                             : NULL;
     if (doubt == NULL) {
         return group->named.count > 0;

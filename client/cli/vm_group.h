@@ -36,6 +36,10 @@ struct vm_group_rivals {
 bool vm_group_take(struct command *command, const char *name, enum vm_group_use use,
                    struct vm_group_rivals rivals, struct vm_group *group);
 
+/* Whether the bookings' name may also mean a reservation that has ended. A script that is late
+ * finds its reservation gone, and must not cancel or change tomorrow's. */
+bool vm_group_may_have_ended(struct command *command, const struct name_group *bookings);
+
 /* The bookings that a word means for a command that takes nothing else: the caller's own of that
  * name, missed ones too, or the one with that id. Ends the process if there is none. */
 void vm_group_of_bookings(struct command *command, const char *word, struct vm_group *group);

@@ -9,6 +9,7 @@
 #include "client/cli/machine_waiters.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
+#include "client/command/reserve/reschedule.h"
 #include "client/command/reserve/reserved_text.h"
 #include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
@@ -232,6 +233,52 @@ static int extend_group(struct extend *e, const struct vm_group *group)
     return code == EXIT_DONE ? EXIT_INTERRUPTED : code;
 }
 
+/* --- bookings --- */
+
+/* A time from now says nothing of a later period, and a move cannot keep the promise of a key. The
+ * edge refuses these. */
+static bool moves_bookings(struct extend *e, const struct name_group *named)
+{
+    return named->is_booked && (e->until != NULL || e->request.add_s != 0) && e->key == NULL &&
+           name_group_has_one_time(named) && !vm_group_may_have_ended(&e->command, named);
+}
+
+static int64_t booked_end_ms(const struct extend *e, const Fly__V1__Vm *booking)
+{
+    if (e->until == NULL) {
+        return booking->ends_at_ms + e->request.add_s * INT64_C(1000);
+    }
+    const int64_t end_ms = times_end(e->until, booking->starts_at_ms, fly_clock_wall_ms());
+
+    return e->shortens || end_ms > booking->ends_at_ms ? end_ms : booking->ends_at_ms;
+}
+
+static int extend_bookings(struct extend *e, const Fly__V1__Vm *first)
+{
+    struct command *command = &e->command;
+    const struct rescheduling_time time = {.ends_ms = booked_end_ms(e, first)};
+    struct rescheduling r = {.user = first->subject, .timeout_ms = command->timeout_ms};
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    if (rescheduling_add(&r, &command->session, first->name, &failure) != FLY_OK ||
+        rescheduling_run(&r, &command->session, time, &failure) != FLY_OK) {
+        code = reschedule_fail(command, &r, first->name, &failure);
+    } else {
+        command_did(command, "%zu bookings have the new end", r.count);
+        e->results = r.count > 1 && command->json ? json_array() : NULL;
+        for (size_t i = 0; i < r.count; i++) {
+            (void)put_answer(e, r.vms[i], r.moved == 0);
+        }
+        if (e->results != NULL) {
+            command_put_json_lines(e->results);
+        }
+    }
+    failure_fini(&failure);
+    rescheduling_fini(&r);
+    return code;
+}
+
 COMMAND_MAIN(command_extend)
 {
     static const struct argp_option options[] = {
@@ -271,7 +318,8 @@ COMMAND_MAIN(command_extend)
         read_duration(&e);
     }
     command_vm_group(&e.command, 0, VM_GROUP_CHANGE, &group);
-    const int code = extend_group(&e, &group);
+    const int code = moves_bookings(&e, &group.named) ? extend_bookings(&e, group.named.vms[0])
+                                                      : extend_group(&e, &group);
     vm_group_fini(&group);
     return command_end(&e.command, code);
 }

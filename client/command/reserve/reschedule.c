@@ -1,4 +1,6 @@
 /* flyrpc reschedule - moves bookings to another time. */
+#include "client/command/reserve/reschedule.h"
+
 #include <stdio.h>
 
 #include "client/cli/arguments.h"
@@ -9,7 +11,6 @@
 #include "client/cli/vm_group.h"
 #include "client/command/reserve/reserved_text.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/rescheduling.h"
 #include "client/workload/times.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
@@ -76,24 +77,33 @@ static void put_moved(struct reschedule *s)
 }
 
 /* A time such as +2h would mean another one in the repeat. */
-static void say_repeat(const struct reschedule *s)
+static void say_repeat(const struct command *command, const struct rescheduling *r,
+                       const char *name)
 {
     char start[FLY_TIME_TEXT_SIZE];
     char end[FLY_TIME_TEXT_SIZE];
 
-    fly_time_format(s->moves.starts_ms, start);
-    fly_time_format(s->moves.ends_ms, end);
-    command_say(&s->command, "to finish, repeat the command with --at %s --until %s", start, end);
+    fly_time_format(r->starts_ms, start);
+    fly_time_format(r->ends_ms, end);
+    if (name == NULL) {
+        command_say(command, "to finish, repeat the command with --at %s --until %s", start, end);
+    } else {
+        command_say(command, "to finish, run 'flyrpc reschedule %s --until %s'", name, end);
+    }
 }
 
-static int put_failure(struct reschedule *s, struct failure *failure)
+int reschedule_fail(struct command *command, const struct rescheduling *r, const char *name,
+                    struct failure *failure)
 {
-    const struct rescheduling *r = &s->moves;
-    struct command *command = &s->command;
+    free_times_reword(failure);
     const Fly__V1__Refusal *refusal = failure->refusal;
     const bool is_split =
         r->is_unknown || (r->left > 0 && r->left < r->count && !r->has_other_times);
 
+    if (is_split && name != NULL) { /* a repeated extension would add its time again */
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "each machine has the old end or the new one");
+    }
     if (r->has_other_times || is_split) {
         vm_group_list(command, &(struct name_group){.vms = r->vms, .count = r->count});
     }
@@ -107,7 +117,7 @@ static int put_failure(struct reschedule *s, struct failure *failure)
         free_times_say(command, &times);
     }
     if (is_split) {
-        say_repeat(s);
+        say_repeat(command, r, name);
     }
     return code;
 }
@@ -130,8 +140,7 @@ static int run(struct reschedule *s, struct rescheduling_time time)
         command_did(command, "%zu bookings have the new time", r->count);
         put_moved(s);
     } else {
-        free_times_reword(&failure);
-        code = put_failure(s, &failure);
+        code = reschedule_fail(command, r, NULL, &failure);
     }
     failure_fini(&failure);
     rescheduling_fini(r);

@@ -53,6 +53,7 @@ expect_json 'length == 4 and all(.[]; .state == "destroyed" and .starts_at == nu
 expect_text "$err" "destroy train --booked"
 expect_exit 1 as ana destroy train
 expect_text "$err" "already ended"
+expect_exit 2 as ana extend train +1h
 expect_exit 0 as ben destroy train
 booked_are train
 expect_exit 0 as ana status train --json

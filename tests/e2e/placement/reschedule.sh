@@ -46,14 +46,29 @@ expect_exit 0 as ana reschedule class --ttl 2h
 all_are 13:00-15:00
 expect_exit 64 as ana reschedule class
 expect_exit 64 as ana reschedule class --until 16:00 --ttl 1h
-expect_exit 2 as ana extend class +1h
+
+step "extend moves the end of a name's bookings, and earlier only with --shorten"
+expect_exit 0 as ana extend class +1h --json
+expect_json 'length == 4 and all(.[]; .state == "booked" and .unchanged == false)'
+all_are 13:00-16:00
+expect_exit 0 as ana extend class --until 17:00
+all_are 13:00-17:00
+expect_exit 0 as ana extend class --until 15:00 --json
+expect_json 'all(.[]; .unchanged)'
+all_are 13:00-17:00
+expect_exit 0 as ana extend class --until 15:00 --shorten
+expect_exit 2 as ana extend class 10d
 expect_text "$err" "flyrpc reschedule class"
+expect_exit 2 as ana extend class +1h --key once
+all_are 13:00-15:00
 
 step "the last machine's cleaning time or cordon keeps all of them where they are"
 expect_exit 0 as ben reserve b2 --name other --at "$(at 16:05)" --ttl 1h
 expect_exit 2 as ana reschedule class --at "$(at 14:00)"
 expect_text "$err" "b2 is booked by ben"
 expect_text "$err" "nothing was moved"
+expect_exit 2 as ana extend class +1h
+expect_text "$err" "b2 is booked by ben"
 all_are 13:00-15:00
 expect_exit 0 flyrpc machines cordon b1
 expect_exit 2 as ana reschedule class --at "$(at 08:00)"
