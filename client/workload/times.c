@@ -1,5 +1,7 @@
 #include "client/workload/times.h"
 
+#include <string.h>
+
 #include "client/cli/time_argument.h"
 #include "proto/base/clock.h"
 #include "proto/model/booking.h"
@@ -49,9 +51,10 @@ static void check_booking(const struct launch_input *input, bool has_end)
         }
     }
     if (input->candidates.count == 0 && input->where[0] == '\0' && input->devices[0] == '\0' &&
-        input->count == 0 && input->more_count == 0) {
-        command_usage("--at needs machines' names, --where or --count, as in: flyrpc reserve "
-                      "rig-01 --at \"thu 14:00\" --until 18:00");
+        input->count == 0 && input->more_count == 0 && strcmp(input->region, "any") == 0) {
+        command_usage(
+            "--at needs machines' names, --where, --region or --count, as in: flyrpc reserve "
+            "rig-01 --at \"thu 14:00\" --until 18:00");
     }
     if (input->wait_for_room_ms > 0) {
         command_usage("a booking does not wait in the line: omit --wait-for-room or --at");

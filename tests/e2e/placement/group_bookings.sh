@@ -110,6 +110,12 @@ expect_json '.vms | length == 4'
 booked_are 10
 cancel_all
 
+step "a region is a condition"
+during 08:00 09:00
+expect_exit 0 as ana reserve --region NRT "${period[@]}" --json
+expect_json '.region == "NRT" and .state == "booked"'
+cancel_all
+
 step "a quota counts the whole group, and the offered period is within it"
 expect_exit 0 flyrpc users quota set ana --vms 4
 during 10:00 11:00
