@@ -19,8 +19,9 @@
  *               51 care_state, 52 care_phase, 53 care_since_ms, 54 care_failures, 55 care_last_vm,
  *               56 care_change, 57 care_last_owner, 58 care_output, 60 starts_s,
  *               61 machine_booked_s, 62 shortened, 63 access_change, 64 other_vm, 65 access_user,
- * 70 maintenance, 71 idle} EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}
- * to - from + 1 bodies HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
+ *               70 maintenance, 71 idle}
+ *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
+ *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
  * Reading allocates nothing, follows no nesting below a fixed depth and believes no count that the
  * remaining bytes cannot hold. Source: github.com/msgpack/msgpack spec.md; DESIGN 6. Pure.

@@ -136,6 +136,7 @@ static void end_predecessor(struct step *t, uint32_t slot)
     r->seq = step_emit_end(t, is_booking ? EVENT_VM_UNBOOKED : EVENT_VM_DESTROYED, r);
     last_event(t)->end_cause = is_booking ? END_MOVED : END_TAKEN;
     r->ends_ms = 0;
+    r->tenure.former_end_ms = 0;
     r->destroyed_ms = t->stamp_ms;
     apply_last_life(t, slot);
     t->result->predecessor = slot;

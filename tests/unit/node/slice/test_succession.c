@@ -303,6 +303,24 @@ static void only_a_whole_running_reservation_is_offered(void **state)
     }
 }
 
+/* Another leader continues from a snapshot. */
+static void restart(void)
+{
+    static uint64_t term = 1;
+    struct slice_view *view = slice_view_take(owner_state(owner));
+    uint8_t *data = malloc(snapshot_size_max(view));
+    const size_t size = snapshot_encode(view, data, snapshot_size_max(view));
+
+    free(owner);
+    owner = owner_init(calloc(1, owner_size(&config)), &config);
+    assert_int_equal(snapshot_decode(owner_state(owner), data, size, NULL), FLY_OK);
+    free(data);
+    owner_set_own_machine(owner, "");
+    owner_allow_formats(owner);
+    owner_lead(owner, ++term, 1, now);
+    settle();
+}
+
 static void the_longest_list_survives_a_snapshot(void **state)
 {
     const uint64_t vm = granted(reservation("ana", HOUR_S, 0)).id;
@@ -319,15 +337,79 @@ static void the_longest_list_survives_a_snapshot(void **state)
     const struct vm before = granted(change(vm, ACCESS_OFFERED, name));
     assert_int_equal(strlen(before.access.guests), FLY_GUESTS_SIZE - 1);
 
-    struct slice_view *view = slice_view_take(owner_state(owner));
-    uint8_t *data = malloc(snapshot_size_max(view));
-    const size_t size = snapshot_encode(view, data, snapshot_size_max(view));
-    free(owner);
-    owner = owner_init(calloc(1, owner_size(&config)), &config);
-    assert_int_equal(snapshot_decode(owner_state(owner), data, size, NULL), FLY_OK);
+    restart();
     assert_string_equal(vm_of(vm).access.guests, before.access.guests);
     assert_string_equal(vm_of(vm).access.offered_to, name);
-    free(data);
+}
+
+enum {
+    WITH_GUEST = 1,
+    WITH_OFFER = 2,
+    IDLE = 4,
+    FIXED = 8,
+    ENDLESS = 16,
+    TAKEN_BEFORE = 32,
+    ALL = 64
+};
+
+static void every_hand_over_survives_a_snapshot(void **state)
+{
+    for (unsigned has = 0; has < ALL; has++) {
+        struct owner_call first = reservation("ana", (has & ENDLESS) != 0 ? 0 : 4 * HOUR_S, 0);
+        first.terms.fixed_end = (has & FIXED) != 0;
+        uint64_t vm = granted(first).id;
+        if ((has & TAKEN_BEFORE) != 0) {
+            (void)granted(change(vm, ACCESS_OFFERED, "dan"));
+            vm = granted(reservation("dan", 0, vm)).id;
+        }
+        if ((has & IDLE) != 0) {
+            const struct owner_call idle = {.kind = OWNER_EXTEND,
+                                            .vm = vm,
+                                            .subject = "tend",
+                                            .ttl_s = HOUR_S,
+                                            .shortens = SHORTENS_IDLE};
+            assert_int_not_equal(granted(idle).former_end_ms, 0);
+        }
+        (void)granted(
+            change(vm, (has & WITH_GUEST) != 0 ? ACCESS_ALLOWED : ACCESS_DISALLOWED, "cy"));
+        (void)granted(
+            change(vm, (has & WITH_OFFER) != 0 ? ACCESS_OFFERED : ACCESS_WITHDRAWN, "ben"));
+        const struct vm before = vm_of(vm);
+        restart();
+        assert_string_equal(vm_of(vm).access.guests, before.access.guests);
+        assert_string_equal(vm_of(vm).access.offered_to, before.access.offered_to);
+        assert_int_equal(vm_of(vm).access.continues, before.access.continues);
+        assert_int_equal(vm_of(vm).former_end_ms, before.former_end_ms);
+
+        (void)granted(change(vm, ACCESS_OFFERED, "ben"));
+        const struct vm taken = granted(reservation("ben", 0, vm));
+        restart();
+        assert_int_equal(vm_of(taken.id).ends_ms, before.ends_ms);
+        assert_int_equal(vm_of(taken.id).fixed_end, before.fixed_end);
+        assert_int_equal(vm_of(taken.id).access.continues,
+                         (has & TAKEN_BEFORE) != 0 ? before.access.continues : vm);
+        const struct slice_state *s = owner_state(owner);
+        assert_int_equal(slice_record_at(s, slice_vm_find(s, vm))->state, VM_DESTROYED);
+        assert_int_equal(slice_record_at(s, slice_vm_find(s, vm))->tenure.former_end_ms, 0);
+        (void)tear_down(state);
+        (void)set_up(state);
+    }
+}
+
+static void a_move_survives_a_snapshot(void **state)
+{
+    const struct vm old = granted(booking("ana", 2, 4, 0));
+
+    (void)state;
+    (void)granted(change(old.id, ACCESS_ALLOWED, "ben"));
+    restart();
+    const uint64_t moved = granted(booking("ana", 3, 5, old.id)).id;
+    restart();
+    assert_int_equal(vm_of(old.id).state, VM_DESTROYED);
+    assert_string_equal(vm_of(moved).name, old.name);
+    assert_string_equal(vm_of(moved).access.guests, "ben");
+    assert_int_equal(ask(booking("cy", 4, 5, 0)).code, OWNER_ELSEWHERE);
+    assert_int_equal(ask(booking("cy", 1, 2, 0)).code, OWNER_VM);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -341,7 +423,9 @@ int main(void)
                                        TEST(a_hand_over_keeps_the_end_and_causes_no_cleaning),
                                        TEST(a_recipient_needs_the_team_and_the_quota),
                                        TEST(only_a_whole_running_reservation_is_offered),
-                                       TEST(the_longest_list_survives_a_snapshot)};
+                                       TEST(the_longest_list_survives_a_snapshot),
+                                       TEST(every_hand_over_survives_a_snapshot),
+                                       TEST(a_move_survives_a_snapshot)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
