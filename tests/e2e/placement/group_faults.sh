@@ -46,6 +46,8 @@ hang_during() {
 step "a repeat takes another board for one that was booked meanwhile"
 hang_during second 12
 expect_exit 0 flyrpc reserve "${others[0]}" --at "$(at 12)" --ttl 1h
+# The hanging edge has the turn, which lapses.
+expect_exit 0 flyrpc reserve --where many --count 2 --at "$(at 12)" --ttl 1h
 kill -CONT "${node_pid[e]}"
 expect_exit 0 flyrpc "${request[@]}"
 booked_are second 4 || fail "not four bookings"
@@ -73,3 +75,9 @@ expect_exit 0 flyrpc reschedule big --at "$(at 17)" --json
 expect_json ".moved < 200 and (.vms | length == 200 and all(.[]; .starts_at[:16] == \"$(at 17 | cut -c1-16)\"))"
 expect_exit 0 flyrpc destroy big
 booked_are big 0 || fail "the name has not cancelled all"
+
+step "a group does not need a hanging peer that has none of its machines, also if that peer grants the turns"
+kill -STOP "${node_pid[b]}"
+run flyrpc reserve a1 a2 --at "$(at 20)" --ttl 1h --key at-home-in-a
+kill -CONT "${node_pid[b]}"
+expect_equal "$code" 0 "the exit code"

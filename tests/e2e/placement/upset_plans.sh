@@ -69,6 +69,11 @@ step "a cancelled booking"
 expect_exit 0 flyrpc destroy "$vm" --yes --reason 'a class needs it'
 wait_for 30 "the notice" has "$vm" ended "$dated and (.text | test(\"admin has cancelled .*: a class needs it\"))"
 
+step "a moved booking"
+book m1
+expect_exit 0 flyrpc reschedule "$vm" --ttl 3h --json
+wait_for 30 "the notice" has "$(json_get '.vms[0].id')" moved '.by == "admin"'
+
 step "a deleted row"
 book m5
 write_rows 4
@@ -97,7 +102,8 @@ kill "$tender"
 step "the webhook gets each with its owner and its machine"
 posted() {
     jq -es 'map(select(.owner == "ana") | .event + " " + .machine) | contains(["reservation_shortened m1",
-        "reservation_ended m2", "booking_cordoned m5", "booking_down m3", "booking_missed m3"])' "$tmp/events" >/dev/null
+        "reservation_ended m2", "booking_cordoned m5", "booking_down m3", "booking_missed m3",
+        "booking_moved m1"])' "$tmp/events" >/dev/null
 }
 wait_for 90 "the webhook" posted
 kill "$listener"
