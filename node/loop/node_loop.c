@@ -8,6 +8,7 @@
 #include "node/cluster/join/founding.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
+#include "node/slice/out_of_memory.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/rpc/batch.h"
@@ -203,7 +204,9 @@ static void turn(struct node *n)
 
 static void on_check(uv_check_t *check)
 {
+    out_of_memory_forget();
     turn(check->data);
+    out_of_memory_forget();
 }
 
 static void on_timer(uv_timer_t *timer)

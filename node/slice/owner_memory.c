@@ -1,6 +1,5 @@
 #include "node/slice/owner_memory.h"
 
-#include <errno.h>
 #include <sys/mman.h>
 
 #include "node/slice/out_of_memory.h"
@@ -17,7 +16,7 @@ static void *map_with_spare(size_t bytes)
     if (memory != MAP_FAILED) {
         (void)mremap(memory, bytes + SPARE_BYTES, bytes, 0);
     }
-    errno = 0; /* for out_of_memory.h: this failure is handled */
+    out_of_memory_forget();
     return memory != MAP_FAILED ? memory : NULL;
 }
 

@@ -6,14 +6,14 @@
 #include "proto/base/check_prefix.h"
 
 static const char *(*line_prefix)(void);
-static void (*failure_handler)(const char *file, int line);
+static fly_check_handler *failure_handler;
 
 void fly_check_set_prefix(const char *(*prefix)(void))
 {
     line_prefix = prefix;
 }
 
-void fly_check_set_handler(void (*handler)(const char *file, int line))
+void fly_check_set_handler(fly_check_handler *handler)
 {
     failure_handler = handler;
 }
@@ -21,7 +21,7 @@ void fly_check_set_handler(void (*handler)(const char *file, int line))
 _Noreturn void fly_check_failed(const char *file, int line, const char *what)
 {
     if (failure_handler != NULL) {
-        failure_handler(file, line);
+        failure_handler(file, line, what);
     }
     (void)fprintf(stderr, "%s%s:%d: check failed: %s\n", line_prefix != NULL ? line_prefix() : "",
                   file, line, what);
