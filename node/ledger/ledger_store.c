@@ -124,6 +124,7 @@ static void load_entries(struct ledger_store *s, const struct folder *folder, in
     if (has_recent && recent->next > all->next) {
         merge_recent(s, recent);
     }
+    s->has_split = has_recent && (all->more || recent->next > all->next);
     fly__v1__ledger_reply__free_unpacked(recent, NULL);
     fly__v1__ledger_reply__free_unpacked(all, NULL);
 }

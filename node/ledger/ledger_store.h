@@ -20,7 +20,7 @@ struct ledger_store {
     struct late_file *file;            /* NULL: the node has no state directory */
     struct late_file *recent_file;     /* likewise */
     bool may_split;                    /* the caller sets it once every release reads both files */
-    bool has_split;                    /* this process has written the second file */
+    bool has_split;                    /* this or a crashed process has used the second file */
     bool relies_on_recent;             /* the whole file says that it needs the second one */
     uint64_t epoch;                    /* tells this process's files from older ones */
     size_t whole_count;                /* the entries in the whole file */

@@ -237,6 +237,20 @@ static void test_one_file_serves_after_a_stop_and_before_the_gate(void **state)
     assert_false(folder_has(&folder, recent));
 }
 
+static void test_one_file_serves_after_a_crash_and_a_stop_without_news(void **state)
+{
+    (void)state;
+    open_large(true);
+    await_disk();
+    crash();
+    ledger_store_open(&store, &folder, OWN, now_ms);
+    ledger_store_close(&store);
+    assert_int_equal(unlinkat(folder.fd, recent, 0), 0);
+    ledger_store_open(&store, &folder, OWN, now_ms);
+    assert_int_equal(count_live(LEDGER_CORDON), 3);
+    ledger_store_close(&store);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +261,7 @@ int main(void)
         cmocka_unit_test(test_outdated_second_file_is_ignored),
         cmocka_unit_test(test_half_a_ledger_counts_as_lost),
         cmocka_unit_test(test_one_file_serves_after_a_stop_and_before_the_gate),
+        cmocka_unit_test(test_one_file_serves_after_a_crash_and_a_stop_without_news),
     };
 
     if (mkdtemp(dir) == NULL) {
