@@ -33,9 +33,23 @@ void history_begin(struct history *h, const char *machine)
     h->count = 0;
 }
 
+/* An event from a boot in 1970 is in a period only if the events after it are, so none of those is
+ * passed over. */
+static uint64_t seek(const struct history *h, const struct retain *ring, uint64_t from)
+{
+    const uint64_t seq = retain_seek(ring, from, h->machine);
+    struct event_glance glance;
+
+    if (seq == from) {
+        return from;
+    }
+    event_glance(retain_at(ring, seq), &glance);
+    return timeline_is_possible(glance.time_ms) ? seq : from;
+}
+
 static void look_at(const struct history *h, struct history_slice *s, uint64_t from)
 {
-    const uint64_t seq = retain_seek(s->ring, from, h->machine);
+    const uint64_t seq = seek(h, s->ring, from);
     struct fly_bytes body = retain_at(s->ring, seq);
 
     s->next.seq = 0;

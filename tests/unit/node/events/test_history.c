@@ -238,7 +238,8 @@ static void test_one_machine(void **state)
     (void)state;
     retain_init(&ring, calloc(1, retain_size(KEPT, 4 << 20)), KEPT, 4 << 20);
     for (uint64_t seq = 1; seq <= ADDED; seq++) {
-        e = (struct event){.seq = seq, .type = EVENT_VM_DESTROYED};
+        e = (struct event){
+            .seq = seq, .type = EVENT_VM_DESTROYED, .time_ms = INT64_C(1800000000000)};
         e.owner[0] = seq == UNOWNED ? '\0' : 'a';
         (void)snprintf(e.machine, sizeof e.machine, "m-%u", (unsigned)(seq % MACHINES));
         retain_add(&ring, &e);
@@ -261,11 +262,38 @@ static void test_one_machine(void **state)
     free(ring.entries);
 }
 
+/* The machine's only event is from a boot in 1970, and older than one of last week. */
+static void test_one_machine_after_a_boot_in_1970(void **state)
+{
+    static struct history h;
+    const int64_t now_ms = INT64_C(1800000000000);
+    struct retain ring;
+    struct event e = {.seq = 1, .type = EVENT_VM_STARTED, .time_ms = 5000, .machine = "board"};
+
+    (void)state;
+    retain_init(&ring, calloc(1, retain_size(RING, BYTES)), RING, BYTES);
+    retain_add(&ring, &e);
+    add(&ring, 1, now_ms - 7 * INT64_C(86400000));
+    add(&ring, 1, now_ms);
+    history_begin(&h, "board");
+    assert_true(history_add(&h, 1, 1, &ring, ring.last, false));
+    while (history_peek(&h) != NULL) {
+        if (!history_skip_older(&h, now_ms - 3600000)) {
+            assert_true(history_next(&h, &e));
+            assert_string_not_equal(e.machine, "board");
+        }
+    }
+    free(ring.entries);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_pages),       cmocka_unit_test(test_slow_clock),
-        cmocka_unit_test(test_many_slices), cmocka_unit_test(test_one_machine),
-        cmocka_unit_test(test_gone),        cmocka_unit_test(test_peek)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_pages),
+                                       cmocka_unit_test(test_slow_clock),
+                                       cmocka_unit_test(test_many_slices),
+                                       cmocka_unit_test(test_one_machine),
+                                       cmocka_unit_test(test_gone),
+                                       cmocka_unit_test(test_peek),
+                                       cmocka_unit_test(test_one_machine_after_a_boot_in_1970)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
