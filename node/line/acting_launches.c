@@ -59,6 +59,28 @@ static void judge_booking(struct acting *a, const struct read_demand *read, bool
     out->pb.awaits_waiters = line_awaits_waiters(&a->line, now_ms);
 }
 
+/* A waiter counts even if a booking is in its way, because the booking's owner can cancel that
+ * after the hand-over. */
+static void judge_take(struct acting *a, const struct read_demand *read, struct line_now now,
+                       struct acting_answer *out)
+{
+    const struct catalog *c = a->front->config.catalog;
+    const struct line_demand *d = &read->parts[0];
+    struct catalog_machine m;
+
+    judge_booking(a, read, false, now.wall_ms, now.boot_ms, out);
+    out->reply.fixed_end = !out->reply.turn;
+    out->reply.turn = true;
+    const uint32_t slice = d->candidate_count > 0 && !read->urgent
+                               ? catalog_machine_lookup(c, d->candidates[0], &m)
+                               : 0;
+    for (const struct line_place *p = line_next(&a->line, NULL); slice != 0 && p != NULL;
+         p = line_next(&a->line, p)) {
+        out->reply.fixed_end |=
+            line_awaits_machines(p) && line_set_has(p->wanted, catalog_place_of(c, slice, m.name));
+    }
+}
+
 void acting_find_awaited(struct acting *a, const Fly__V1__AwaitedRequest *q, int64_t now_ms,
                          int64_t *until_ms)
 {
@@ -100,9 +122,7 @@ bool acting_judge(struct acting *a, const struct front_request *in, struct actin
     }
     /* A hand-over passes every waiter, but must then end when its predecessor would. */
     if (demand->launch->take) {
-        judge_booking(a, &read, false, now.wall_ms, now.boot_ms, out);
-        out->reply.fixed_end = !out->reply.turn;
-        out->reply.turn = true;
+        judge_take(a, &read, now, out);
         return true;
     }
     const bool has_ticket =

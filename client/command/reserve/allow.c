@@ -1,15 +1,19 @@
 /* flyrpc allow and flyrpc give - the guests and the offer of a reservation. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
+#include "client/lib/input/nametext.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "client/lib/output/unknown_users.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/id.h"
+#include "proto/model/guests.h"
 
 enum { KEY_UNDO = 0x200 };
 
@@ -97,10 +101,10 @@ static int change_one(struct access_command *a, const char *vm, int word, json_t
 }
 
 /* One refusal spares none of the other changes, so that a removal goes as far as it can. */
-static int change_group(struct access_command *a, const struct vm_group *group)
+static int change_all(struct access_command *a, const json_t *ids)
 {
     struct command *command = &a->command;
-    const size_t count = vm_group_count(group);
+    const size_t count = json_array_size(ids);
     json_t *results = json_array();
     int code = EXIT_DONE;
     int last = EXIT_DONE;
@@ -109,7 +113,7 @@ static int change_group(struct access_command *a, const struct vm_group *group)
         json_t *vm = NULL;
         for (int word = command->word_count > 1;
              word < command->word_count && last != EXIT_NO_EDGE && !session_interrupted(); word++) {
-            last = change_one(a, vm_group_id(group, i), word, &vm);
+            last = change_one(a, json_string_value(json_array_get(ids, i)), word, &vm);
             code = code == EXIT_DONE || last == EXIT_TRY_AGAIN ? last : code;
         }
         (void)json_array_append_new(results, vm);
@@ -121,6 +125,77 @@ static int change_group(struct access_command *a, const struct vm_group *group)
     }
     json_decref(results);
     return code == EXIT_DONE && session_interrupted() ? EXIT_INTERRUPTED : code;
+}
+
+static bool has_named_guest(const struct command *command, const Fly__V1__Vm *vm)
+{
+    for (int i = 1; i < command->word_count; i++) {
+        if (guests_have(vm->guests, command->words[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_in_group(const struct vm_group *group, const char *id)
+{
+    for (size_t i = 0; i < vm_group_count(group); i++) {
+        if (strcmp(vm_group_id(group, i), id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A running reservation hides the bookings of its name, whose guests would return at their start.
+ */
+static enum fly_status add_hidden_bookings(struct command *command, const struct vm_group *group,
+                                           json_t *ids, struct failure *failure)
+{
+    struct name_group booked = {0};
+    struct token_claims claims;
+    struct fly_error error;
+    char name[FLY_NAME_SIZE];
+
+    if (strcasecmp(command->words[0], group->id) == 0 ||
+        nametext_read(command->words[0], name, &error) != FLY_OK ||
+        !token_claims_peek(command->settings.token, &claims)) {
+        return FLY_OK;
+    }
+    const struct name_query query = {.name = name,
+                                     .user = claims.subject,
+                                     .only_booked = true,
+                                     .with_missed = true,
+                                     .timeout_ms = command->timeout_ms};
+    const enum fly_status status = name_group_fetch(&booked, &command->session, &query, failure);
+
+    for (size_t i = 0; i < booked.count; i++) {
+        if (has_named_guest(command, booked.vms[i]) && !is_in_group(group, booked.vms[i]->id)) {
+            (void)json_array_append_new(ids, json_string(booked.vms[i]->id));
+        }
+    }
+    name_group_fini(&booked);
+    return status;
+}
+
+static int change_group(struct access_command *a, const struct vm_group *group)
+{
+    struct failure failure = {0};
+    json_t *ids = json_array();
+
+    for (size_t i = 0; i < vm_group_count(group); i++) {
+        (void)json_array_append_new(ids, json_string(vm_group_id(group, i)));
+    }
+    const bool is_complete = a->change != FLY__V1__ACCESS_CHANGE__ACCESS_CHANGE_DISALLOWED ||
+                             add_hidden_bookings(&a->command, group, ids, &failure) == FLY_OK;
+    int code = change_all(a, ids);
+
+    if (code == EXIT_DONE && !is_complete) {
+        code = command_fail(&a->command, &failure);
+    }
+    failure_fini(&failure);
+    json_decref(ids);
+    return code;
 }
 
 static int change(struct access_command *a)

@@ -27,12 +27,12 @@ use_edges regions,launch,read,destroy,watch,admin a
 wait_for 30 "all nodes" members_are alive a b
 tokens[admin]=$FLYRPC_TOKEN
 for user in ana ben cy; do tokens[$user]=$(user_token "$user"); done
-{ echo name,region,cores,memory_gb,teams,clean && seq -f 'm%g,FRA,4,8,,1m' 12 && echo fw-01,FRA,4,8,fw,; } >"$file"
+{ echo name,region,cores,memory_gb,teams,clean && seq -f 'm%g,FRA,4,8,,1m' 12 && echo fw-01,FRA,4,8,fw, && echo spare,FRA,4,8,,; } >"$file"
 accepts_teams() { run flyrpc machines apply "$file" && [ "$code" = 0 ]; }
 wait_for 60 "the cluster's version" accepts_teams
-has_part() { [ "$(names_in "$(slice_led_by b)" | wc -l)" -ge 3 ]; }
-wait_for 60 "the rows of b" has_part
-settles 13
+has_part() { [ "$(names_in "$(slice_led_by "$1")" | wc -l)" -ge 3 ]; }
+for peer in b a; do wait_for 60 "the rows of $peer" has_part "$peer"; done
+settles 14
 mapfile -t near < <(names_in "$(slice_led_by a)")
 mapfile -t far < <(names_in "$(slice_led_by b)")
 board=${far[0]}
@@ -108,6 +108,18 @@ does ben reserve --take "$board" --ttl 8h
 expect_json .fixed_end
 refused ben 1 "cannot be extended" extend "$board" 3h
 
+step "nor can they hide a waiter behind a booking, which they cancel after the take"
+does ana reserve spare --ttl 1h
+does ana reserve spare --at +5h --until +1h
+screen=$vm
+as cy waits hidden reserve spare
+does ana give spare ben
+does ben reserve --take spare
+does ana destroy "$screen" --yes
+refused ben 1 "cannot be extended" extend spare 8h
+gives_up hidden
+does ben destroy spare --yes
+
 step "a guest needs no team, but a recipient does"
 expect_exit 0 flyrpc users team add fw ana
 does ana reserve fw-01 --ttl 1h
@@ -134,6 +146,19 @@ refused cy 1 "has not started" ssh "$vm"
 expect_exit 0 flyrpc list --booked --name class --json
 expect_json 'map(.guests) == [["cy"], ["cy"]]'
 booking=$(json_get ".[] | select(.machine == \"${far[1]}\").id")
+
+step "a removal also reaches the bookings that a running reservation of their name hides"
+does ana reserve "${near[0]}" --at +20h --until +1h --name nightly
+later=$vm
+does ana allow nightly ben cy
+does ana reserve "${near[2]}" --ttl 10m --name nightly
+running=$vm
+does ana allow nightly ben
+does ana allow "$running" cy --remove
+vm_is "$later" '.guests == ["ben", "cy"]'
+as ana expect_exit 0 flyrpc allow nightly ben --remove --json
+expect_json "map(.id) == [\"$running\", \"$later\"] and map(.guests) == [null, [\"cy\"]]"
+for id in "$running" "$later"; do does ana destroy "$id" --yes; done
 
 step "a move replaces a booking, also within a full quota"
 now_ms=$(($(date +%s) * 1000))
