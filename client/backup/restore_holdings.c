@@ -231,9 +231,31 @@ static void allow_guests(struct restoring *r, const Fly__V1__TokensReply *tokens
     }
 }
 
+/* NULL: the machine's bookings are not known. */
+static const Fly__V1__ListReply *list_bookings(struct restoring *r, char *machine)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+
+    request.machine = machine;
+    request.state = FLY__V1__VM_STATE__VM_STATE_BOOKED;
+    request.limit = PER_CALL;
+    const Fly__V1__ListReply *page = backup_call(r->job, &rpc_edge_list, &request.base);
+    return page != NULL && page->n_unreachable == 0 && page->next == 0 ? page : NULL;
+}
+
+static bool may_have(const Fly__V1__ListReply *bookings, const char *vm)
+{
+    for (size_t i = 0; bookings != NULL && i < bookings->n_vms; i++) {
+        if (strcmp(bookings->vms[i]->id, vm) == 0) {
+            return true;
+        }
+    }
+    return bookings == NULL;
+}
+
 /* False: the cluster does not take bookings now, so the others need not wait for it too. */
-static bool book(struct restoring *r, const Fly__V1__TokensReply *tokens, char *machine,
-                 Fly__V1__Vm saved)
+static bool book(struct restoring *r, const Fly__V1__TokensReply *tokens,
+                 const struct restored_machine *m, Fly__V1__Vm saved)
 {
     Fly__V1__Vm *booking = &saved;
     Fly__V1__RestoreBookingRequest request = FLY__V1__RESTORE_BOOKING_REQUEST__INIT;
@@ -246,17 +268,26 @@ static bool book(struct restoring *r, const Fly__V1__TokensReply *tokens, char *
                                  is_due(r, booking) ? "its user was removed" : "its time is over"));
         return true;
     }
-    booking->machine = machine;
+    booking->machine = m->closure.name;
     request.booking = booking;
+    /* The owner may have removed a guest since an earlier restore has brought the booking back. */
+    const bool may_repeat = !m->is_new && booking->guests[0] != '\0';
+    const Fly__V1__ListReply *earlier = may_repeat ? list_bookings(r, m->closure.name) : NULL;
     const Fly__V1__RestoreBookingReply *reply =
         backup_call(r->job, &rpc_machines_file_restore_booking, &request.base);
-    if (reply != NULL) {
-        restore_done(r, text, backup_text(r->job, "as %s", reply->vm), "");
-        allow_guests(r, tokens, reply->vm, booking->guests);
-    } else {
+    if (reply == NULL) {
         (void)restore_problem(r, text, "in the backup", "");
+        return r->job->error.status == FLY_ALREADY_EXISTS;
     }
-    return reply != NULL || r->job->error.status == FLY_ALREADY_EXISTS;
+    restore_done(r, text, backup_text(r->job, "as %s", reply->vm), "");
+    if (may_repeat && may_have(earlier, reply->vm)) {
+        restore_note(r, backup_text(r->job,
+                                    "the booking %s keeps its present guests; the backup has %s",
+                                    reply->vm, booking->guests));
+    } else {
+        allow_guests(r, tokens, reply->vm, booking->guests);
+    }
+    return true;
 }
 
 void restore_bookings(struct restoring *r)
@@ -270,7 +301,7 @@ void restore_bookings(struct restoring *r)
     for (size_t i = 0; good && i < r->n_machines; i++) {
         const struct restored_machine *m = r->machines[i];
         for (size_t k = 0; good && m->saved != NULL && k < m->saved->n_bookings; k++) {
-            good = book(r, tokens, m->closure.name, *m->saved->bookings[k]);
+            good = book(r, tokens, m, *m->saved->bookings[k]);
         }
         if (good && m->why == NULL && m->saved->n_bookings > 0) {
             BACKUP_APPEND(r->job, &open, machines, m->closure.name);

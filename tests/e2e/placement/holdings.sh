@@ -60,6 +60,9 @@ for user in "${users[@]}"; do tokens[$user]=$(user_token "$user"); done
 for_each_holding make_holding
 for_each_holding finish_holding
 expect_exit 0 flyrpc machines maintain "${of_a[0]}" --at +1d --until +1h --reason fans --name saved
+expect_exit 0 flyrpc reserve "${of_a[2]}" --ttl 1h
+expect_exit 0 flyrpc reserve "${of_a[2]}" --at +2d --until +1h --name visited
+expect_exit 0 flyrpc allow visited leaves stays
 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/repository" "$RESTIC_PASSWORD"
 expect_exit 0 flyrpc backup setup "$tmp/repository" --every 365d --node a
 expect_exit 0 flyrpc backup now
@@ -78,6 +81,13 @@ done
 
 step "a maintenance returns as one"
 machine=${of_a[0]} is_maintained >/dev/null || fail "the restore has lost the maintenance"
+
+step "a repeated restore returns no guest whom the owner has removed since"
+expect_exit 0 flyrpc allow visited leaves --remove --json
+expect_json '.guests == ["stays"] and (.unchanged | not)'
+expect_exit 0 flyrpc backup restore "$tmp/repository"
+expect_exit 0 flyrpc status visited --json
+expect_json '.guests == ["stays"]'
 
 step "a restored machine is neither cleaned nor booked until an admin opens it, and a cordon then stays"
 machine=${machine_of[ana:cleaning]}
