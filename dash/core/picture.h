@@ -36,8 +36,8 @@ enum {
 /* A machine in one byte. 0: no such machine (a hole). */
 enum {
     PICTURE_CELL_LEVEL = 0x1f,    /* 0..31: how much is taken of the scarcest of cores, memory and
-                                     devices;    0 nothing at all, 31 nothing is left, 1..29 in between:
-                                     1 + floor(29 * taken / total) */
+                                     devices;    0 nothing at all, 31 nothing is left, 1..29 in
+                                     between:    1 + floor(29 * taken / total) */
     PICTURE_CELL_CORDONED = 0x20, /* takes no new VMs */
     PICTURE_CELL_MACHINE = 0x80,  /* always, unless it is a hole */
 };
