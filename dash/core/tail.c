@@ -18,7 +18,7 @@ enum {
     TEXT_MAX = 255,
     /* No row is larger: its texts with 2 bytes each before them, its numbers with 9. */
     REGION_BYTES_MAX = 384,
-    EVENT_BYTES_MAX = 327,
+    EVENT_BYTES_MAX = 326, /* in both lists */
     SLICE_TEXT_SIZE = 7,
 };
 
@@ -290,7 +290,7 @@ static void put_event(struct fly_writer *w, const struct event *e)
     if (e->vm != 0) {
         vmid_format(e->vm, vm);
     }
-    (void)msgpack_pack_array(&to, !changes_allocation ? 15 : e->shortened ? 17 : 16);
+    (void)msgpack_pack_array(&to, changes_allocation ? 13 : 12);
     put_slice(&to, e->slice);
     put_uint(&to, e->seq);
     put_text(&to, dash_event_type(e->type));
@@ -306,18 +306,35 @@ static void put_event(struct fly_writer *w, const struct event *e)
     if (changes_allocation) {
         (void)(e->revoked ? msgpack_pack_true(&to) : msgpack_pack_false(&to));
     }
-    if (changes_allocation && e->shortened) {
-        (void)msgpack_pack_true(&to);
-    }
+}
+
+/* In a list of its own, because clients take a thirteenth value of an event for the flag above. */
+static void put_kind(struct fly_writer *w, const struct event *e)
+{
+    msgpack_packer to = packer_over(w);
+
+    (void)msgpack_pack_array(&to, 3);
     put_text(&to, event_kind_name(event_kind_of(e)));
     put_int(&to, (int64_t)e->starts_s * 1000);
     put_int(&to, e->ends_ms);
 }
 
+static void put_events(struct dash_tail *t, const char *key, const struct event *ring,
+                       size_t ring_max, uint64_t from, uint64_t to,
+                       void (*put)(struct fly_writer *w, const struct event *e))
+{
+    const size_t begin = list_begin(t, key);
+
+    for (uint64_t n = from; n < to; n++) {
+        put(&t->w, &ring[n % ring_max]);
+    }
+    list_end(t, begin, (size_t)(to - from));
+}
+
 void dash_tail_put_events(struct dash_tail *t, const struct event *ring, size_t ring_max,
                           uint64_t from, uint64_t to)
 {
-    enum { AROUND = 16 }; /* both keys, the list's head, the number left out */
+    enum { AROUND = 21 }; /* the three keys, the lists' heads, the number left out */
     const size_t before = t->w.size;
     uint64_t most = DASH_TAIL_EVENTS_MAX < ring_max ? DASH_TAIL_EVENTS_MAX : ring_max;
 
@@ -329,11 +346,8 @@ void dash_tail_put_events(struct dash_tail *t, const struct event *ring, size_t 
     }
     uint64_t first = to - from > most ? to - most : from;
     if (first < to) {
-        size_t begin = list_begin(t, "e");
-        for (uint64_t n = first; n < to; n++) {
-            put_event(&t->w, &ring[n % ring_max]);
-        }
-        list_end(t, begin, (size_t)(to - first));
+        put_events(t, "e", ring, ring_max, first, to, put_event);
+        put_events(t, "k", ring, ring_max, first, to, put_kind);
     }
     if (first > from) {
         msgpack_packer packer = packer_over(&t->w);

@@ -41,7 +41,7 @@ const full = frameBytes({
     [9, 254, 0x85],
     [8, 255, 0],
   ],
-  tail: { r: [regionRow(3, 'SIN')], e: [changeRow('00000a', 5)], m: [memberRow], x: 12, u: Uint8Array.of(0, 2) },
+  tail: { r: [regionRow(3, 'SIN')], e: [changeRow('00000a', 5)], k: [['booking_began', 7, 9]], m: [memberRow], x: 12, u: Uint8Array.of(0, 2) },
 })
 
 describe('a frame', () => {
@@ -70,7 +70,7 @@ describe('a frame', () => {
         memoryFree: 400, staleMs: 0, unreachable: 0, devices: 4, devicesFree: 1, down: 2, failing: 3,
       },
     ])
-    expect(f.tail.changes?.[0]).toMatchObject({ slice: '00000a', seq: 5, type: 'vm_started', machine: 'm1' })
+    expect(f.tail.changes?.[0]).toMatchObject({ slice: '00000a', seq: 5, type: 'vm_started', machine: 'm1', kind: 'booking_began', startsMs: 7, endsMs: 9 })
     expect(f.tail.members?.[0]).toMatchObject({ name: 'n1', state: 'alive', slices: [{ slice: '00000a', epoch: 7 }], runs: true })
   })
 

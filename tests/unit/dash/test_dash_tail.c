@@ -317,10 +317,11 @@ static void test_events(void **state)
             fail_msg("%s: e or x", table[i].what);
         }
         for (uint32_t n = 0; n < table[i].told; n++) {
-            expect_number(&row_of(list_of(&m, "e"), n, 15)->ptr[1], table[i].first + n);
+            expect_number(&row_of(list_of(&m, "e"), n, 12)->ptr[1], table[i].first + n);
         }
         if (table[i].told != 0) {
             assert_int_equal(list_of(&m, "e")->size, table[i].told);
+            assert_int_equal(list_of(&m, "k")->size, table[i].told);
         }
         if (table[i].left_out != 0) {
             expect_number(value_of(&m, "x"), table[i].left_out);
@@ -346,10 +347,11 @@ static void test_changed_allocation(void **state)
     dash_tail_begin(&t, out, sizeof out);
     dash_tail_put_events(&t, ring, 4, 0, 4);
     map_read(&m, dash_tail_end(&t));
-    assert_false(row_of(list_of(&m, "e"), 0, 16)->ptr[12].via.boolean);
-    assert_true(row_of(list_of(&m, "e"), 1, 16)->ptr[12].via.boolean);
-    (void)row_of(list_of(&m, "e"), 2, 15);
-    assert_true(row_of(list_of(&m, "e"), 3, 17)->ptr[13].via.boolean);
+    assert_false(row_of(list_of(&m, "e"), 0, 13)->ptr[12].via.boolean);
+    assert_true(row_of(list_of(&m, "e"), 1, 13)->ptr[12].via.boolean);
+    (void)row_of(list_of(&m, "e"), 2, 12);
+    assert_false(row_of(list_of(&m, "e"), 3, 13)->ptr[12].via.boolean);
+    expect_text(&row_of(list_of(&m, "k"), 3, 3)->ptr[0], "shortened");
     map_free(&m);
 }
 
@@ -365,7 +367,7 @@ static void test_one_event(void **state)
     dash_tail_begin(&t, out, sizeof out);
     dash_tail_put_events(&t, ring, 2, 0, 2);
     map_read(&m, dash_tail_end(&t));
-    const msgpack_object *o = row_of(list_of(&m, "e"), 0, 15)->ptr;
+    const msgpack_object *o = row_of(list_of(&m, "e"), 0, 12)->ptr;
     vmid_format(ring[0].vm, id);
     expect_text(&o[0], "0a0b0c");
     expect_number(&o[1], 1);
@@ -378,8 +380,8 @@ static void test_one_event(void **state)
     expect_number(&o[8], 4);
     expect_number(&o[9], 6000000000);
     expect_number(&o[10], 2);
-    expect_text(&o[12], "launched");
-    o = row_of(list_of(&m, "e"), 1, 15)->ptr;
+    expect_text(&row_of(list_of(&m, "k"), 0, 3)->ptr[0], "launched");
+    o = row_of(list_of(&m, "e"), 1, 12)->ptr;
     expect_text(&o[0], "000001");
     expect_text(&o[2], "unknown"); /* of a newer node */
     expect_text(&o[4], "");        /* about no VM */
@@ -495,7 +497,7 @@ static void test_the_largest_tail(void **state)
         dash_tail_put_events(&t, ring, DASH_TAIL_EVENTS_MAX, 0, UINT64_MAX);
         struct fly_bytes tail = dash_tail_end(&t);
         map_read(&m, tail);
-        assert_int_equal(m.map.size, 4);
+        assert_int_equal(m.map.size, 5);
         assert_int_equal(list_of(&m, "r")->size, PICTURE_REGIONS_MAX);
         assert_int_equal(list_of(&m, "m")->size, DASH_MEMBERS_MAX);
         assert_int_equal(list_of(&m, "e")->size, DASH_TAIL_EVENTS_MAX);

@@ -286,13 +286,6 @@ class Row {
     const v = this.values[this.at++]
     return typeof v === 'boolean' ? v : this.wrong('flag')
   }
-  /** Passes the flags that only earlier clients read. */
-  skipFlags(): this {
-    while (typeof this.values[this.at] === 'boolean') {
-      this.at++
-    }
-    return this
-  }
   /** Passes a value that only earlier clients read. */
   skip(): this {
     this.at++
@@ -307,15 +300,15 @@ class Row {
   }
 }
 
-function listOf<T>(value: unknown, what: string, one: (row: Row) => T): T[] {
+function listOf<T>(value: unknown, what: string, one: (row: Row, index: number) => T): T[] {
   if (!Array.isArray(value)) {
     fail(`${what} is not a list`)
   }
-  return (value as readonly unknown[]).map((v) => {
+  return (value as readonly unknown[]).map((v, i) => {
     if (!Array.isArray(v)) {
       fail(`${what}: a row is not a list`)
     }
-    return one(new Row(v, what))
+    return one(new Row(v, what), i)
   })
 }
 
@@ -328,11 +321,12 @@ function tailOf(bytes: Uint8Array): Tail {
   if (bag.u !== undefined && !(bag.u instanceof Uint8Array)) {
     fail('u is not binary')
   }
+  const kinds = listOf(bag.k ?? [], 'k', (row) => row)
   return {
     regions: bag.r === undefined ? null : listOf(bag.r, 'r', regionOfRow),
     // a copy: the frame around it may be large
     unreachable: bag.u === undefined ? null : bag.u.slice(),
-    changes: bag.e === undefined ? null : listOf(bag.e, 'e', changeOfRow),
+    changes: bag.e === undefined ? null : listOf(bag.e, 'e', (row, i) => changeOfRow(row, kinds[i] ?? new Row(['unknown', 0, 0], 'k'))),
     members: bag.m === undefined ? null : listOf(bag.m, 'm', memberOfRow),
     skipped,
   }
@@ -365,7 +359,7 @@ function regionOfRow(row: Row): Region {
 /** By their numbers (DESIGN 11). */
 const VM_STATES = ['', 'creating', 'started', 'stopping', 'stopped', 'destroying', 'destroyed', 'failed']
 
-function changeOfRow(row: Row): Change {
+function changeOfRow(row: Row, ofKind: Row): Change {
   return {
     slice: row.text(),
     seq: row.number(),
@@ -379,9 +373,9 @@ function changeOfRow(row: Row): Change {
     memory: row.number(),
     state: VM_STATES[row.number()] ?? '',
     by: row.text(),
-    kind: row.skipFlags().text(),
-    startsMs: row.number() || undefined,
-    endsMs: row.number() || undefined,
+    kind: ofKind.text(),
+    startsMs: ofKind.number() || undefined,
+    endsMs: ofKind.number() || undefined,
   }
 }
 

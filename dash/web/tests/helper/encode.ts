@@ -99,5 +99,5 @@ export function regionRow(index: number, code: string, machines = 1, unreachable
 }
 
 export function changeRow(slice: string, seq: number): unknown[] {
-  return [slice, seq, 'vm_started', 1000 + seq, '000000000001', 'web', 'm1', 'SIN', 2, 1000, 2, 'ada', 'launched', 0, 0]
+  return [slice, seq, 'vm_started', 1000 + seq, '000000000001', 'web', 'm1', 'SIN', 2, 1000, 2, 'ada']
 }
