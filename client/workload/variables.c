@@ -275,14 +275,17 @@ struct variables variables_without_secrets(const struct variables *v)
 /* The text is valid until the next call. */
 static char *read_file(const char *path, size_t *size)
 {
-    FILE *file = fopen(path, "re");
+    /* Opening /dev/stdin fails for a socket, and for another user's pipe. */
+    FILE *file = strcmp(path, "/dev/stdin") == 0 ? stdin : fopen(path, "re");
     static char text[FILE_SIZE_MAX + FILE_SIZE_MAX / 2 + 2]; /* UTF-16 grows */
 
     *size = file != NULL ? fread(text, 1, FILE_SIZE_MAX + 1, file) : 0;
     if (file == NULL || ferror(file) != 0) {
         command_usage("--env-file: %.200s: %s", path, strerror(errno));
     }
-    (void)fclose(file);
+    if (file != stdin) {
+        (void)fclose(file);
+    }
     if (*size > FILE_SIZE_MAX) {
         command_usage("--env-file: %.200s is larger than the limit of 1 MiB", path);
     }

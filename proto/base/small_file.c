@@ -77,6 +77,16 @@ enum fly_status small_file_read(const char *path, enum small_file_secret secret,
     return status;
 }
 
+enum fly_status small_file_read_stdin(char *out, size_t max, struct fly_error *error)
+{
+    const enum fly_status status = read_all(STDIN_FILENO, "stdin", out, max, error);
+
+    if (status != FLY_OK) {
+        explicit_bzero(out, max);
+    }
+    return status;
+}
+
 /* Leaves nothing but the blocks of PEM: `openssl x509 -text` and exports of PKCS #12 write more. */
 static void bare_pem(char *text)
 {

@@ -23,8 +23,10 @@ enum small_file_secret {
  * INVALID_ARGUMENT: empty, `max` bytes or more, or a NUL in it. *out is wiped then. */
 enum fly_status small_file_read(const char *path, enum small_file_secret secret, char *out,
                                 size_t max, struct fly_error *error);
-/* The same of certificates or a key: only their blocks of PEM, whatever stands around them.
- * INVALID_ARGUMENT too if there are none. */
+/* The same of the standard input, whatever kind of file that is. */
+enum fly_status small_file_read_stdin(char *out, size_t max, struct fly_error *error);
+/* As small_file_read, of certificates or a key: only their blocks of PEM, whatever stands around
+ * them. INVALID_ARGUMENT too if there are none. */
 enum fly_status small_file_read_pem(const char *path, enum small_file_secret secret, char *out,
                                     size_t max, struct fly_error *error);
 

@@ -47,9 +47,11 @@ static void read_key(const char *word, struct ssh_key *out)
     if (strstr(word, "PRIVATE KEY") != NULL) {
         command_usage("that is a private key: give the public one, whose file ends in .pub");
     }
-    if (small_file_read(strcmp(word, "-") == 0 ? "/dev/stdin" : word, SMALL_FILE_PUBLIC, text,
-                        sizeof text, &error) != FLY_OK ||
-        ssh_key_parse(text, out, &error) != FLY_OK) {
+    const enum fly_status status =
+        strcmp(word, "-") == 0
+            ? small_file_read_stdin(text, sizeof text, &error)
+            : small_file_read(word, SMALL_FILE_PUBLIC, text, sizeof text, &error);
+    if (status != FLY_OK || ssh_key_parse(text, out, &error) != FLY_OK) {
         command_usage("%s", error.text);
     }
 }

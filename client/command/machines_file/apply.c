@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/cli/arguments.h"
 #include "client/cli/confirm.h"
@@ -64,12 +65,32 @@ static void take(int key, const char *value, void *user)
     input->request.confirmed |= key == KEY_YES;
 }
 
+/* As fly_file_load. Opening /dev/stdin fails for a socket, and for another user's pipe. */
+static void *load_stdin(size_t max, size_t *size)
+{
+    char *text = calloc(max + 1, 1);
+
+    FLY_CHECK(text != NULL);
+    const ssize_t got = fly_read_all(STDIN_FILENO, text, max + 1);
+    if (got < 0 || (size_t)got > max) {
+        const int cause = got < 0 ? errno : EFBIG;
+        free(text);
+        errno = cause;
+        return NULL;
+    }
+    *size = (size_t)got;
+    return text;
+}
+
 static void read_file(struct input *input, const char *path)
 {
     ProtobufCBinaryData *text = &input->request.text;
+    const bool is_stdin = strcmp(path, "-") == 0;
 
-    path = strcmp(path, "-") == 0 ? "/dev/stdin" : path;
-    text->data = fly_file_load(AT_FDCWD, path, FILE_FOLLOW, MACHINES_FILE_BYTES_MAX, &text->len);
+    path = is_stdin ? "stdin" : path;
+    text->data =
+        is_stdin ? load_stdin(MACHINES_FILE_BYTES_MAX, &text->len)
+                 : fly_file_load(AT_FDCWD, path, FILE_FOLLOW, MACHINES_FILE_BYTES_MAX, &text->len);
     if (text->data == NULL && errno == EFBIG) {
         command_usage("%.200s is larger than %d MiB", path, MACHINES_FILE_BYTES_MAX >> 20);
     }

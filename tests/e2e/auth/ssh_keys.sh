@@ -26,6 +26,12 @@ for file in windows ana; do expect_exit 0 as ana users key add "$tmp/$file.pub";
 expect_text "$out" "$(fingerprint ana)"
 expect_exit 0 as ana users key add "$(cat "$tmp/rsa.pub")"
 expect_exit 0 flyrpc users key add "$tmp/ecdsa.pub" --user ana
+expect_exit 0 python3 -c 'import socket, subprocess, sys
+ours, theirs = socket.socketpair()
+ours.sendall(open(sys.argv[1], "rb").read())
+ours.close()
+sys.exit(subprocess.call(sys.argv[2:], stdin=theirs))' "$tmp/ecdsa.pub" flyrpc users key add - --user ana
+expect_text "$out" "$(fingerprint ecdsa)"
 expect_exit 0 flyrpc users key print ana nobody
 expect_equal "$(sort "$out")" "$({ bare ana && bare rsa && bare ecdsa; } | sort)"
 expect_exit 0 as ana users key list --json

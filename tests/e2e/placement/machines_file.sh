@@ -24,6 +24,13 @@ EOF
 step "a plan stores nothing, and an apply stores no ignored column"
 apply 0 first.csv --plan
 expect_text "$out" "3 machines would be added"
+# A child of Node.js has a socket as its standard input.
+expect_exit 0 python3 -c 'import socket, subprocess, sys
+ours, theirs = socket.socketpair()
+ours.sendall(open("first.csv", "rb").read())
+ours.close()
+sys.exit(subprocess.call(sys.argv[1:], stdin=theirs))' flyrpc machines apply --plan -
+expect_text "$out" "3 machines would be added"
 stored '.version == 0 and .current and .rows == []'
 apply 0 first.csv
 expect_text "$out" "3 machines added"
