@@ -226,6 +226,8 @@ static json_t *json_event(const struct top_event *kept)
     shape.machine_cores_free = kept->machine_cores_free;
     shape.machine_memory_free_bytes = kept->machine_memory_free_bytes;
     json_t *object = shape_event(&shape, NULL);
+    /* `shape` lacks the fields that decide it. */
+    FLY_CHECK(json_object_set_new(object, "kind", json_string(event_kind_name(kept->kind))) == 0);
     FLY_CHECK(running_put_json(&kept->running, object));
     return object;
 }

@@ -332,7 +332,7 @@ static void add_care_note(struct history *h, const Fly__V1__Event *event)
     char text[CARE_EVENT_TEXT_SIZE];
     char note[sizeof "  care: " + CARE_EVENT_TEXT_SIZE];
 
-    if (care_event_text(event, text)[0] != '\0') {
+    if (care_event_text(event, false, text)[0] != '\0') {
         (void)snprintf(note, sizeof note, "  care: %s", text);
         FLY_CHECK(table_add_note(h->table, note));
     }

@@ -102,7 +102,7 @@ void watch_put_event(const struct command *command, const struct watching *watch
     command_size_text(event->machine_cores_free, event->machine_memory_free_bytes,
                       shows_fraction ? fraction : (struct reservation){0, 0}, left);
     char care[CARE_EVENT_TEXT_SIZE];
-    const bool has_care = care_event_text(event, care)[0] != '\0';
+    const bool has_care = care_event_text(event, isatty(STDOUT_FILENO) != 1, care)[0] != '\0';
     bool asked = event->by != NULL && event->by[0] != '\0';
     put_text_line(
         "%s  %s  %-12s  vm=%s  machine=%s  region=%s  size=\"%s\"  free=\"%s\"%s%s%s%s%s%s%s", time,

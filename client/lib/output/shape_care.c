@@ -7,14 +7,19 @@
 #include "proto/base/time.h"
 #include "proto/model/care_wire.h"
 
-const char *care_event_text(const Fly__V1__Event *event, char out[static CARE_EVENT_TEXT_SIZE])
+const char *care_event_text(const Fly__V1__Event *event, bool for_script,
+                            char out[static CARE_EVENT_TEXT_SIZE])
 {
     const bool is_step = event->care_change != 0;
+    const char *name = for_script ? care_change_name(event->care_change) : NULL;
     const Fly__V1__MachineCare *care = event->machine_care;
     char reason[CARE_TEXT_SIZE];
     size_t size = 0;
 
-    fly_text_append(out, CARE_EVENT_TEXT_SIZE, &size, "%s", is_step ? event_words(event) : "");
+    fly_text_append(out, CARE_EVENT_TEXT_SIZE, &size, "%s",
+                    name != NULL ? name
+                    : is_step    ? event_words(event)
+                                 : "");
     if (care != NULL && (is_step || event->type == FLY__V1__EVENT_TYPE__EVENT_VM_DESTROYED)) {
         fly_text_append(out, CARE_EVENT_TEXT_SIZE, &size, "%snow %s: %s", size > 0 ? "; " : "",
                         care->state == FLY__V1__CARE_STATE__CARE_DOWN ? "down" : "cleaning",

@@ -9,8 +9,10 @@
 
 enum { CARE_EVENT_TEXT_SIZE = CARE_TEXT_SIZE + 64 };
 
-/* "failed; now cleaning: after ana, …"; "" if the event says nothing of care. Returns `out`. */
-const char *care_event_text(const Fly__V1__Event *event, char out[static CARE_EVENT_TEXT_SIZE]);
+/* "failed its cleaning; now cleaning: after ana, …", where a script gets only "failed"; "" if the
+ * event says nothing of care. Returns `out`. */
+const char *care_event_text(const Fly__V1__Event *event, bool for_script,
+                            char out[static CARE_EVENT_TEXT_SIZE]);
 
 /* These two return NULL if there is nothing to tell. */
 json_t *shape_care(const Fly__V1__MachineCare *care);

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A real tend checks two boards with tcp:22, and cleans one over SSH. Each state reaches an open overview, the machine's
-# page, the search, History and `flyrpc history`, in the same words.
+# page, the search, History and `flyrpc history`, in the same words. Scripts get the names of `watch` and `top`.
 # Labels: slow browser no-asan cost=40
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/web.sh"
@@ -27,7 +27,15 @@ use_board() {
 }
 repair() { expect_exit 0 on_board 1 rm stuck; }
 
-DASH_TOKEN=$FLYRPC_TOKEN direct tend 400
+flyrpc watch >"$tmp/watch" 2>&1 &
+watch=$!
+flyrpc top -b -d 1 --json >"$tmp/top" 2>&1 &
+top=$!
+ANA_TOKEN=$(flyrpc token create --subject ana --scope regions,launch,read,destroy,watch)
+ANA_TOKEN=$ANA_TOKEN DASH_TOKEN=$FLYRPC_TOKEN direct tend 400
+expect_text "$tmp/watch" "care=failed; now cleaning" # a script reads the step's name
+expect_text "$tmp/top" '"cleaning_failed"'
+kill -TERM "$watch" "$top"
 expect_exit 1 on_board 1 test -e /home/lab/left
 expect_exit 0 flyrpc history
 for words in "failed its cleaning" "was cleaned and became ready" "failed its check and went down"; do

@@ -16,6 +16,17 @@ try {
   await shows(one, '[data-trouble]', /no `?flyrpc machines tend`? cleans or checks pi-01/)
   check(!(await verdict()).includes('healthy'), 'a lab without tend is healthy')
 
+  now = 'no user is told of health while the checks find that, are slow, or fail'
+  const ana = await page(chrome, { width: 1440, height: 900 })
+  await signIn(ana, process.env.ANA_TOKEN)
+  await shows(ana, '[data-trouble]', /no `?flyrpc machines tend`? cleans or checks pi-01/)
+  for (const [answer, words] of [[() => undefined, 'Checking the cluster'], [(route) => route.abort(), 'Cluster has 1 problem']]) {
+    await ana.route('**/v1/checks', answer)
+    await ana.reload()
+    await shows(ana, '[data-verdict] h1', words)
+  }
+  await ana.context().close()
+
   now = 'a board goes down, and a cleaning fails'
   await order('start_tend')
   await order('use_board')
