@@ -489,9 +489,10 @@ static json_t *shape_particulars(const struct holding *h)
     static const char *const keepers[] = {NULL, "row", "other_slice", "removed_peer"};
 
     if (h->vm != NULL) {
-        return json_pack("{s:o*,s:o*,s:o*}", "devices", shape_device_numbers(h->vm->devices),
+        return json_pack("{s:o*,s:o*,s:o*,s:o*}", "devices", shape_device_numbers(h->vm->devices),
                          "held", h->vm->held ? json_true() : NULL, "has_program",
-                         h->vm->workload.len > 0 ? json_true() : NULL);
+                         h->vm->workload.len > 0 ? json_true() : NULL, "maintenance",
+                         h->vm->maintenance ? json_true() : NULL);
     }
     if (h->kind == HOLDING_CORDON) {
         const size_t keeper = (size_t)h->closed->cordon_keeper;

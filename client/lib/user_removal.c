@@ -171,9 +171,8 @@ static void explain(const struct user_removal *r, struct failure *failure)
 enum fly_status user_removal_finish(struct user_removal *r, struct session *session,
                                     struct failure *failure)
 {
-    const struct holdings_query query = {HOLDINGS_BOOKED | HOLDINGS_SHARED |
-                                             HOLDINGS_OF(HOLDING_TEAM),
-                                         .user = r->user, .timeout_ms = r->timeout_ms};
+    const struct holdings_query query = {USER_REMOVAL_ENDS & ~USER_REMOVAL_REVOKES, .user = r->user,
+                                         .timeout_ms = r->timeout_ms};
     const int64_t until_ms = fly_clock_boot_ms() + LEAVE_MS;
     struct holdings found = {.count = 0};
 

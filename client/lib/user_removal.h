@@ -9,6 +9,11 @@
 
 #include "client/lib/holdings.h"
 
+/* The kinds that the revocation ends, and all that end with their user. */
+#define USER_REMOVAL_REVOKES (HOLDINGS_WAITING | HOLDINGS_OF(HOLDING_SSH_KEY))
+#define USER_REMOVAL_ENDS                                                                          \
+    (USER_REMOVAL_REVOKES | HOLDINGS_BOOKED | HOLDINGS_SHARED | HOLDINGS_OF(HOLDING_TEAM))
+
 /* The caller sets the first two members, and calls user_removal_fini. */
 struct user_removal {
     const char *user;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/user_removal.h"
 #include "dash/api/reading.h"
 #include "proto/base/check.h"
 #include "proto/model/word_list.h"
@@ -45,9 +46,12 @@ static json_t *holdings_json(const struct holdings *holdings)
     json_t *silent = json_array();
 
     for (size_t i = 0; i < holdings->count; i++) {
-        if (holdings->items[i].vm != NULL) {
-            (void)json_object_set_new(json_array_get(json_object_get(object, "holdings"), i), "vm",
-                                      api_vm(holdings->items[i].vm));
+        const struct holding *h = &holdings->items[i];
+        json_t *item = json_array_get(json_object_get(object, "holdings"), i);
+        (void)json_object_set_new(item, "ends_with_user",
+                                  json_boolean((HOLDINGS_OF(h->kind) & USER_REMOVAL_ENDS) != 0));
+        if (h->vm != NULL) {
+            (void)json_object_set_new(item, "vm", api_vm(h->vm));
         }
     }
     for (size_t i = 0; i < holdings->silent_count; i++) {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import type { Detail, Member, Region } from '../src/core/types'
 import { regionTakenText } from '../src/core/words'
 import type { Finding } from '../src/lib/findings'
+import { keyHappenings } from '../src/lib/history'
 import { holdingText, type Holding } from '../src/lib/holdings'
 import { finds, isAmbiguous } from '../src/lib/search'
 import { machineLook, slicesOf } from '../src/lib/status'
@@ -38,7 +39,14 @@ test("a holding's times are the browser's, and not those of the server's text", 
   const booking: Holding = { kind: 'booking', id: 'v', name: 'class', owner: 'ana', machine: 'pi', starts_at: at(14), ends_at: at(18), text: 'UTC' }
   expect(holdingText(booking)).toMatch(/^ana's booking class on pi, from .*14:00 until .*18:00$/)
   expect(holdingText({ ...booking, kind: 'reservation', ends_at: null, held: true, devices: { gpu: [0, 2] } })).toBe("ana's reservation class on pi (gpu no. 0, 2), while its command runs")
+  expect(holdingText({ ...booking, kind: 'guest' })).toMatch(/^ana's access as a guest to class on pi, from .*14:00 until .*18:00$/)
   expect(holdingText({ ...booking, kind: 'team', text: 'as it is' })).toBe('as it is')
+})
+
+test('History has the addition and the removal of a key, each with its author', () => {
+  const key = { user: 'ana', fingerprint: 'SHA256:x', added_at: '2030-01-01T00:00:00Z', added_by: 'ana', removed_at: null, removed_by: null }
+  expect(keyHappenings(key).map(({ did, by }) => [did, by])).toEqual([['got the SSH key SHA256:x', 'ana']])
+  expect(keyHappenings({ ...key, removed_at: '2030-01-02T00:00:00Z', removed_by: 'root' })[1]).toMatchObject({ did: 'lost the SSH key SHA256:x', by: 'root', timeMs: Date.UTC(2030, 0, 2) })
 })
 
 test("the command of Usage has the page's period", () => {

@@ -1,14 +1,12 @@
 /* The pages have words for every kind and state that the nodes' sources name, so a new one fails here. */
 import { expect, test } from 'vitest'
 import shape from '../../../client/lib/output/shape.c?raw'
-import holdings from '../../../client/lib/holdings.h?raw'
 import kinds from '../../../proto/events/event_kind.h?raw'
 import care from '../../../proto/model/care_wire.c?raw'
 import type { Change } from '../src/core/types'
 import { deedOf, KINDS } from '../src/lib/event-kinds'
 import { byDay, detailOf, MACHINE_TYPES, VM_TYPES } from '../src/lib/history'
 import { careText } from '../src/lib/holding'
-import { FATES } from '../src/lib/holdings'
 import { news } from '../src/lib/news'
 
 const all = (source: string, pattern: RegExp): string[][] => [...source.replaceAll('\\\n', '').matchAll(pattern)].map((match) => match.slice(1))
@@ -21,11 +19,6 @@ test('each kind of event has the words of flyrpc', () => {
 test("History's filter has each type of event", () => {
   expect([...VM_TYPES, ...MACHINE_TYPES]).toEqual(expect.arrayContaining(all(shape, /\{FLY__V1__EVENT_TYPE__\w+, "(\w+)"\}/g).flat()))
   expect(shape).toContain('{FLY__V1__EVENT_TYPE__EVENT_VM_STARTED, "vm_started"}')
-})
-
-test("a user's removal says what becomes of each kind of holding", () => {
-  expect(Object.keys(FATES)).toEqual(expect.arrayContaining(all(holdings, /ROW\(HOLDING_\w+, "(\w+)"\)/g).flat()))
-  expect(holdings).toContain('ROW(HOLDING_BOOKING, "booking")')
 })
 
 test('each state and phase of care reads differently', () => {

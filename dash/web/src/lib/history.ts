@@ -92,6 +92,22 @@ export function teamHappening({ type, time, by, owner, team }: TeamChange): Happ
   return { key: `team:${owner}:${team}:${time}`, tone: type === 'team_joined' ? 'ok' : 'idle', app: `User ${owner}`, did, href: '/users', by, timeMs: Date.parse(time) }
 }
 
+/** Of GET /v1/ssh-keys. */
+export interface KeyRecord {
+  readonly user: string
+  readonly fingerprint: string
+  readonly added_at: string | null
+  readonly added_by: string
+  readonly removed_at: string | null
+  readonly removed_by: string | null
+}
+
+export function keyHappenings(key: KeyRecord): Happening[] {
+  const happening = (tone: Deed['tone'], verb: string, time: string | null, by: string): Happening[] =>
+    time === null ? [] : [{ key: `key:${key.user}:${key.fingerprint}:${verb}`, tone, app: `User ${key.user}`, did: `${verb} the SSH key ${key.fingerprint}`, href: '/users', by, timeMs: Date.parse(time) }]
+  return [...happening('ok', 'got', key.added_at, key.added_by), ...happening('idle', 'lost', key.removed_at, key.removed_by ?? '')]
+}
+
 export interface Row {
   readonly change: Change
   /** All that the same happened to in the same moment. */

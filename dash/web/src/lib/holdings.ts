@@ -18,6 +18,8 @@ export interface Holding {
   readonly maintenance?: boolean
   readonly closed_by_restore?: boolean
   readonly kept_by?: string
+  /** Only GET /v1/holdings tells it. */
+  readonly ends_with_user?: boolean
 }
 
 export interface Holdings {
@@ -26,23 +28,7 @@ export interface Holdings {
   readonly incomplete: readonly string[]
 }
 
-/** What the removal of its user does to each kind. */
-export const FATES: Readonly<Record<string, 'ends' | 'stays'>> = {
-  reservation: 'stays',
-  vm: 'stays',
-  booking: 'ends',
-  missed_booking: 'ends',
-  guest: 'ends',
-  offer: 'ends',
-  waiter: 'ends',
-  detached_waiter: 'ends',
-  cleaning: 'stays',
-  cordon: 'stays',
-  team: 'ends',
-  ssh_key: 'ends',
-}
-
-const VM_NOUNS: Readonly<Record<string, string>> = { reservation: 'reservation', vm: 'allocation', booking: 'booking', missed_booking: 'missed booking' }
+const VM_NOUNS: Readonly<Record<string, string>> = { reservation: 'reservation', vm: 'allocation', booking: 'booking', missed_booking: 'missed booking', guest: 'access as a guest to', offer: 'offer to take over' }
 
 export function isAllocated({ kind, has_program: hasProgram }: Holding): boolean {
   return kind === 'reservation' || (kind === 'vm' && hasProgram !== true)
@@ -58,7 +44,7 @@ export function holdingText(one: Holding): string {
   const from = one.starts_at !== null && !isAllocated(one) ? `from ${dayClock(Date.parse(one.starts_at))} ` : ''
   const until = one.ends_at === null ? '' : `until ${dayClock(Date.parse(one.ends_at))}`
   const end = one.held === true ? `while its command runs${until && `, at most ${until}`}` : until || 'without an end'
-  return `${one.owner}'s ${one.maintenance === true ? 'maintenance' : noun} ${one.name ?? one.id} on ${one.machine}${devices && ` (${devices})`}, ${from}${end}`
+  return `${one.owner}'s ${one.maintenance === true && one.kind !== 'guest' ? 'maintenance' : noun} ${one.name ?? one.id} on ${one.machine}${devices && ` (${devices})`}, ${from}${end}`
 }
 
 const KEEPERS: Readonly<Record<string, string>> = {

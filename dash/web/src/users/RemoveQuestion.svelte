@@ -3,7 +3,7 @@
   import { ask, destroyVm, get, reasonOf } from '../lib/api'
   import { changeApp, failureOf } from '../lib/change'
   import { plural } from '../lib/format'
-  import { FATES, isAllocated, type Holdings } from '../lib/holdings'
+  import { isAllocated, type Holdings } from '../lib/holdings'
   import { refusalText } from '../lib/refusal'
   import AddedEntrances from '../parts/AddedEntrances.svelte'
   import HoldingList from '../parts/HoldingList.svelte'
@@ -23,7 +23,7 @@
   const all = $derived(answer === null || typeof answer === 'string' ? [] : answer.holdings)
   const allocated = $derived(all.filter(isAllocated))
   /** The dialog names the apps, and not each of their replicas. */
-  const staying = $derived(all.filter((one) => FATES[one.kind] !== 'ends' && !isAllocated(one) && !(one.has_program === true && user?.apps.includes(one.name ?? ''))))
+  const staying = $derived(all.filter((one) => one.ends_with_user !== true && !isAllocated(one) && !(one.has_program === true && user?.apps.includes(one.name ?? ''))))
 
   async function read(name: string): Promise<void> {
     const found = await get<Holdings>(`/v1/holdings?user=${encodeURIComponent(name)}`).catch(refusalText)
@@ -76,7 +76,7 @@
     {:else if typeof answer === 'string'}
       <p class="note warn">What the user has could not be listed: {answer}</p>
     {:else}
-      <HoldingList heading="The removal ends:" all={all.filter((one) => FATES[one.kind] === 'ends')} data-plans />
+      <HoldingList heading="The removal ends:" all={all.filter((one) => one.ends_with_user === true)} data-plans />
       <HoldingList heading="{user.name} has {plural(allocated.length, 'reservation')}, which the removal alone does not end:" all={allocated} data-holdings />
       {#if allocated.length > 0}
         <label class="check"><input type="checkbox" bind:checked={releases} data-release /> Release {allocated.length === 1 ? 'it' : 'them'} now</label>

@@ -9,7 +9,7 @@
   import { appsOf } from '../lib/apps'
   import { deedOf } from '../lib/event-kinds'
   import { clockMs, plural, stamp } from '../lib/format'
-  import { detailOf, EMPTY, extended, heard, MACHINE_TYPES, nodeHappening, renewed, teamHappening, VM_TYPES, withApps, type NodeChange, type Page, type TeamChange } from '../lib/history'
+  import { detailOf, EMPTY, extended, heard, keyHappenings, MACHINE_TYPES, nodeHappening, renewed, teamHappening, VM_TYPES, withApps, type KeyRecord, type NodeChange, type Page, type TeamChange } from '../lib/history'
   import { history } from '../lib/history_api'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
@@ -22,7 +22,7 @@
 
   const CALM_MS = 1000
   const APPS_MS = 3000
-  const TEAMS_MS = 15_000
+  const USERS_MS = 15_000
   const TYPING_MS = 250
   const SEARCH_ROWS = 50
 
@@ -56,17 +56,20 @@
   const answer = new Resource<Json[]>(() => (withEvents ? '/v1/apps?events=40' : ''))
   $effect(() => (withEvents ? untrack(() => answer.watch(() => (pointed || focused ? 10 * APPS_MS : APPS_MS))) : undefined))
   const apps = $derived(withEvents ? appsOf({ list: answer.value ?? [] }) : [])
-  const withTeams = $derived(withEvents && kind === '')
+  const withUsers = $derived(withEvents && kind === '')
   const teams = new Resource<{ changes: TeamChange[] }>(() => '/v1/team-changes')
-  $effect(() => (withTeams ? untrack(() => teams.watch(TEAMS_MS)) : undefined))
+  $effect(() => (withUsers ? untrack(() => teams.watch(USERS_MS)) : undefined))
+  const keys = new Resource<{ keys: KeyRecord[] }>(() => '/v1/ssh-keys?all=true&with_removed=true')
+  $effect(() => (withUsers ? untrack(() => keys.watch(USERS_MS)) : undefined))
   const days = $derived.by(() => {
     const names = new Set(apps.map((app) => app.name))
-    const ofTeams = withTeams ? (teams.value?.changes ?? []).filter((one) => finds(search, [one.by, one.owner, one.team ?? ''])) : []
+    const ofTeams = withUsers ? (teams.value?.changes ?? []).filter((one) => finds(search, [one.by, one.owner, one.team ?? ''])) : []
+    const ofKeys = withUsers ? (keys.value?.keys ?? []).flatMap((key) => keyHappenings(key).filter((one) => finds(search, [one.by, key.user, key.fingerprint]))) : []
     // older events come with the page of changes that they belong between
     const sinceMs = kind === 'apps' || list.next === '' ? 0 : (list.changes.at(-1)?.timeMs ?? 0)
     return withApps(
       list.changes.filter((one) => kind !== 'apps' && !isRoutine(one, (name) => names.has(name))),
-      [...apps.flatMap((app) => app.events).filter((one) => finds(search, [one.by, one.app, one.did])), ...ofTeams.map(teamHappening), ...(kind === '' ? nodes.map(nodeHappening) : [])].filter((one) => one.timeMs >= sinceMs),
+      [...apps.flatMap((app) => app.events).filter((one) => finds(search, [one.by, one.app, one.did])), ...ofTeams.map(teamHappening), ...ofKeys, ...(kind === '' ? nodes.map(nodeHappening) : [])].filter((one) => one.timeMs >= sinceMs),
       (ms) => day.format(ms),
     )
   })
@@ -170,6 +173,8 @@
   <p class="muted">This token lacks the scope "watch", so only recent events are shown.</p>
 {/if}
 {#if withEvents && answer.error !== ''}<p class="note warn">The events of apps could not be read: {answer.error}</p>{/if}
+{#if withUsers && teams.error !== ''}<p class="note warn">The changes of teams could not be read: {teams.error}</p>{/if}
+{#if withUsers && keys.error !== ''}<p class="note warn">The changes of SSH keys could not be read: {keys.error}</p>{/if}
 <Absent nodes={absent} what="older events" />
 <OnlyName names={list.changes.flatMap(({ machine, name, by }) => [machine, name, by])} />
 {#if error !== null}

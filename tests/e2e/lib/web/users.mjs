@@ -97,6 +97,8 @@ try {
   await shows('[data-holdings]', /board on pi-1, until/)
   await shows('[data-plans]', /booking class on fw-2, from .* 14:00 until .* 15:00/)
   await shows('[data-plans]', 'membership of fw')
+  await shows('[data-plans]', /access as a guest to demo on fw-2, from .* 14:00 until .* 15:00/)
+  await shows('[data-plans]', 'SSH key SHA256:')
   await look('remove')
   await submit()
   const left = () => flyrpc('list', '--subject', 'ada', '--json').trim()
@@ -119,6 +121,13 @@ try {
   await one.check('[data-release]')
   await submit()
   await until('the release', () => !/training|board/.test(left()))
+
+  step('History has the changes of keys and teams, with their author')
+  await one.goto(`${url}/history?q=ada`)
+  for (const row of [/ada.*got the SSH key SHA256:.*admin/s, /ada.*lost the SSH key SHA256:/s, /ada.*joined the team fw.*admin/s]) {
+    await shows('tbody tr', row)
+  }
+  await look('user-history')
 
   step('the removed user is told so')
   await shows('h1', 'Your access has ended', ada)
