@@ -1,7 +1,7 @@
 /* Periods in forms and on the axis keep their meaning in every zone, and through a change of daylight time. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { vmOf } from '../src/lib/api'
-import { groupsOf, periodText, proposal, readPeriod, typedPeriod } from '../src/lib/bookings'
+import { groupsOf, periodText, proposal, readPeriod, typedPeriod, usualPeriod } from '../src/lib/bookings'
 import { localMs } from '../src/lib/format'
 import { addHours, daysOf, hoursOf, spanFor, SPANS, turned } from '../src/plan/axis'
 
@@ -11,6 +11,11 @@ const span = (title: string) => SPANS.find((one) => one.title === title)!
 
 beforeEach(() => vi.stubEnv('TZ', 'Europe/Berlin'))
 afterEach(() => vi.unstubAllEnvs())
+
+test('the usual start is a full hour in the future, also while the clocks go back', () => {
+  const starts = ['00:10', '00:30', '01:10'].map((time) => new Date(usualPeriod(Date.parse(`2030-10-27T${time}Z`)).fromMs).toISOString().slice(11, 16))
+  expect(starts).toEqual(['01:00', '02:00', '02:00'])
+})
 
 test('a proposal stays in its gap', () => {
   const hours = (from: number, to: number, near: number) => Object.values(proposal({ fromMs: from * HOUR, toMs: to * HOUR }, near * HOUR)).map((ms) => ms / HOUR)

@@ -54,6 +54,12 @@ test('each kind of notice, and each reason for no start, has words', () => {
   expect(noticeText({ ...notice, kind: 'turn' }, undefined, now)).toBeNull()
 })
 
+test('a shortening is told only while its end holds', () => {
+  const notice = { kind: 'shortened', name: 'x', machine: 'a', startsMs: 0, endsMs: Date.parse(utc('02:00')), by: 'ada', reason: '' } as Notice
+  const isTold = (vm: Json) => noticeText(notice, vmOf({ reserved: true, ...vm }), now) !== null
+  expect([{ ends_at: utc('02:00') }, { ends_at: utc('09:00') }, {}, { held: true }].map(isTold)).toEqual([true, false, false, true])
+})
+
 test('a booking is cancelled, and a hand-over is no release', () => {
   expect(causeText({ type: 'vm_unbooked', endCause: 'destroyed', by: 'ada', endReason: 'exam' }, 'ana')).toBe('ada cancelled it: exam')
   expect(causeText({ type: 'vm_destroyed', endCause: 'taken', by: 'ben' }, 'ana')).toBe('ben took it over')
@@ -64,8 +70,9 @@ test.each([
   ['pi-1.lab:2222', 'lab', 'ssh -p 2222 lab@pi-1.lab'],
   ['[fd00::1]:22', 'lab', 'ssh -p 22 lab@fd00::1'],
   ['fd00::1', 'a b', "ssh -l 'a b' fd00::1"],
-  ['https://pdu.lab/3', 'lab', 'https://pdu.lab/3'],
-  ['-oProxyCommand=x', '', '-oProxyCommand=x'],
+  ['https://pdu.lab/3', 'lab', null],
+  ['-oProxyCommand=x', '', null],
+  ['pi-1;reboot', '', null],
 ])('the address %s with the account "%s"', (address, account, command) => {
   expect(sshCommand(address, account)).toBe(command)
 })

@@ -13,6 +13,13 @@ restart() {
     stop_node alpha
     start
 }
+find_idle() { # MACHINE VM
+    flyrpc machines tend --idle 'exit 10' --where "name=$1" >"$tmp/idle-$1" 2>&1 </dev/null &
+    local tend=$!
+    wait_for 60 "the idle reservation" grep -qs "$2" "$tmp/idle-$1"
+    kill "$tend"
+    wait "$tend" || fail "the end of tend"
+}
 cluster_init alpha
 start
 use_edges regions,launch,read,destroy,watch,admin alpha
@@ -20,6 +27,7 @@ use_edges regions,launch,read,destroy,watch,admin alpha
     echo name,region,address,cores,memory_gb,labels,devices,clean,teams
     echo fw-1,FRA,10.0.1.1,4,8,board=stm32,,,fw
     echo gpu-1,FRA,10.0.1.2:2222,24,128,gpu=a100 rack=1,gpu=4,,
+    echo 'pdu-1,FRA,<b>pdu</b>;reboot,4,8,power,,,'
     echo rig-1,FRA,10.0.1.3,4,8,scope,,10m,
     for i in {1..12}; do echo "pi-$i,FRA,10.0.2.$i,4,8,board=rpi4,,,"; done
 } >"$tmp/lab.csv"

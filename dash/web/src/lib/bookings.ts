@@ -56,9 +56,14 @@ export function proposal(gap: Period, atMs: number): Period {
   return { fromMs: start, toMs: Math.min(start + USUAL_MS, toMs) }
 }
 
+/** The start of that hour on the wall. Date's setters would leave the second of two repeated hours for the first. */
+export function hourOf(ms: number): number {
+  return ms - ((ms - new Date(ms).getTimezoneOffset() * 60_000) % HOUR_MS)
+}
+
 /** What a form proposes if the user has pointed at no time. */
 export function usualPeriod(now: number): Period {
-  return proposal({ fromMs: 0, toMs: Infinity }, new Date(now + HOUR_MS).setMinutes(0) + (new Date(now).getMinutes() >= 30 ? HOUR_MS : 0))
+  return proposal({ fromMs: 0, toMs: Infinity }, hourOf(now + 1.5 * HOUR_MS))
 }
 
 /** Two datetime-local fields. A time that the user has not edited keeps its instant, even in an hour that is repeated. */

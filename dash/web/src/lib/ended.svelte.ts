@@ -74,7 +74,8 @@ async function readHistory(owner: string): Promise<void> {
   let isPartial = false
   for (let page = 0; page === 0 || (query.get('before') !== '' && page < PAGES_MAX); page++) {
     const answer = await ask('GET', `/v1/history?${query}`)
-    changes.push(...objects(answer, 'changes').filter((one) => one['reserved'] === true || known.has(text(one, 'vm'))))
+    // A refused request for several machines releases those that it got, which their user has never seen.
+    changes.push(...objects(answer, 'changes').filter((one) => (one['reserved'] === true && one['end_cause'] !== 'released') || known.has(text(one, 'vm'))))
     isPartial ||= Array.isArray(answer['unreachable']) && answer['unreachable'].length > 0
     query.set('before', text(answer, 'next'))
   }

@@ -1,7 +1,7 @@
 <!-- Extend - the dialog that gives an allocation a new end. -->
 <script lang="ts">
   import type { Vm } from '../core/types'
-  import { extendVm, mintKey } from '../lib/api'
+  import { extendVm, mintKey, type Json } from '../lib/api'
   import { clock, endOf, untilText } from '../lib/holding'
   import { live } from '../lib/live.svelte'
   import { refusalText } from '../lib/refusal'
@@ -23,45 +23,49 @@
   let vm = $state.raw<Vm | null>(null)
   let time = $state(USUAL)
   let shortens = $state(false)
-  /** Each has an end, or Infinity for its former lack of one. */
-  let offers = $state.raw<readonly Offer<number>[]>([])
-  let takenMs: number | null = null
+  /** Those of the last refusal. */
+  let offers = $state.raw<readonly Offer<Json>[]>([])
+  let taken: Json | null = null
   /** One for each opening, so that pressing the button again after an error adds the time only once. */
   let key = ''
 
   const adds = $derived(time.trim().startsWith('+'))
+  /** It outlasts a refusal, because the user's time limit may allow nothing else. */
+  const restoring = $derived.by((): Offer<Json>[] => {
+    const formerMs = vm?.terms?.formerEndMs ?? 0
+    const verb = formerMs === Infinity ? 'Keep it without an end' : `Keep it until ${clock(formerMs, live.now)}`
+    return formerMs > live.now ? [{ words: 'It was shortened because it seemed idle.', verb, request: { restore: true } }] : []
+  })
 
   export function ask(of: Vm): void {
-    const formerMs = of.terms?.formerEndMs ?? 0
-    ;[vm, time, shortens, key] = [of, USUAL, false, mintKey()]
-    const verb = formerMs === Infinity ? 'Keep it without an end' : `Extend until ${clock(formerMs, live.now)}`
-    offers = formerMs > Date.now() ? [{ words: 'It was shortened because it seemed idle.', verb, request: formerMs }] : []
+    ;[vm, time, shortens, key, offers] = [of, USUAL, false, mintKey(), []]
     question.open()
   }
 
-  function body(): Record<string, string | boolean> {
+  function body(): Json {
     const typed = time.trim()
-    if (takenMs === Infinity) {
-      return { restore: true }
-    }
-    return takenMs !== null ? { until: new Date(takenMs).toISOString() } : adds ? { add: typed.slice(1) } : shortens ? { ttl: typed } : { at_least: typed }
+    return adds ? { add: typed.slice(1) } : shortens ? { ttl: typed } : { at_least: typed }
   }
 
   async function submit(): Promise<string> {
+    const offer = taken
     try {
-      const { vm: now, unchanged } = await extendVm(vm?.id ?? '', body(), key)
+      const { vm: now, unchanged } = await extendVm(vm?.id ?? '', offer ?? body(), key)
       vm = now
       vms.changed(now)
       reserving.deeds++
       onextended?.(now)
-      if (unchanged && endOf(now) === Infinity && takenMs !== Infinity) {
+      if (!unchanged || offer !== null) {
+        return ''
+      }
+      if (endOf(now) === Infinity) {
         return 'It has no end, and stays so. To give it one, enter a time from now, and allow an earlier end.'
       }
-      return unchanged && !adds ? `Its end is already later, and stays. To add to it, enter +${time.trim()}.` : ''
+      return adds ? '' : `Its end is already later, and stays. To add to it, enter +${time.trim()}.`
     } catch (thrown) {
       const shorter = shorterOffer(thrown, live.now)
       const gains = shorter !== null && vm !== null && shorter.request.endsMs >= (endOf(vm) ?? 0) + GAIN_MIN_MS
-      offers = gains ? [{ words: shorter.words, verb: `Extend ${shorter.verb}`, request: shorter.request.endsMs }] : []
+      offers = gains ? [{ words: shorter.words, verb: `Extend ${shorter.verb}`, request: { until: new Date(shorter.request.endsMs).toISOString() } }] : []
       return refusalText(thrown) + (shorter !== null && !gains ? ' It already has the latest end that this allows.' : '')
     }
   }
@@ -75,5 +79,5 @@
     <Duration title="New end, from now" bind:value={time} />
     {#if !adds}<label class="check"><input type="checkbox" bind:checked={shortens} /> Allow an earlier end</label>{/if}
   {/if}
-  {#snippet advice()}<Offers {offers} ontake={(ms) => (takenMs = ms)} />{/snippet}
+  {#snippet advice()}<Offers offers={[...offers, ...restoring]} ontake={(request) => (taken = request)} />{/snippet}
 </Question>

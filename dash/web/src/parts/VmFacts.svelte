@@ -5,9 +5,8 @@
   import { stamp } from '../lib/format'
   import { clock, endOf, left } from '../lib/holding'
   import { live } from '../lib/live.svelte'
-  import { login, sshCommand } from '../plan/ssh.svelte'
+  import Login from '../plan/Login.svelte'
   import { namesText } from '../plan/words'
-  import Command from './Command.svelte'
 
   interface Props {
     vm: Vm
@@ -52,7 +51,7 @@
   {#if gone > 0}<div><dt>{vm.program !== null ? 'Destroyed' : ending?.kind === 'cancelled' ? 'Cancelled' : 'Ended'}</dt><dd class="numbers" title={stamp(gone)}>{dayText(gone)}{cause && `, because ${cause}`}</dd></div>{/if}
   {#if terms?.endReason && (gone === 0 || cause === '')}<div><dt>Reason</dt><dd>{terms.revokedBy}: {terms.endReason}</dd></div>{/if}
   {#if terms?.replacedBy}<div><dt>Replaced</dt><dd>by <a href="/vm/{terms.replacedBy}">{terms.replacedBy}</a>, in a drain</dd></div>{/if}
-  {#if lives && vm.program === null && terms?.address}<div><dt>Log in</dt><dd class="address"><Command text={sshCommand(terms.address, login.account)} /></dd></div>{/if}
+  {#if lives && vm.program === null && terms?.address}<div><dt>Log in</dt><dd class="address"><Login address={terms.address} /></dd></div>{/if}
   {#if lives && terms?.guests.length}<div><dt>Guests</dt><dd>{namesText(terms.guests)}</dd></div>{/if}
   {#if lives && terms?.offeredTo}<div><dt>Offered to</dt><dd>{terms.offeredTo}</dd></div>{/if}
   {#each lists.filter((list) => list.words.length > 0) as { title, words } (title)}

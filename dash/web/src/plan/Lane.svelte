@@ -1,6 +1,6 @@
 <!-- Lane - one machine of the timeline: a bar for each holder, and a strip with its bookings and the gaps that can be booked. -->
 <script lang="ts">
-  import { HOUR_MS, periodOf, periodText, proposal, type Period } from '../lib/bookings'
+  import { HOUR_MS, hourOf, periodOf, periodText, proposal, type Period } from '../lib/bookings'
   import { count, plural } from '../lib/format'
   import { careText, clock, cordonText, endOf, shareText, untilText } from '../lib/holding'
   import { live } from '../lib/live.svelte'
@@ -38,7 +38,7 @@
     const box = (event.currentTarget as HTMLElement).parentElement?.getBoundingClientRect()
     const spanMs = view.toMs - view.fromMs
     const atMs = box === undefined || event.detail === 0 ? gap.fromMs : view.fromMs + ((event.clientX - box.left) / box.width) * spanMs
-    onreserve(lane, proposal(gap, spanMs > 25 * HOUR_MS ? new Date(atMs).setMinutes(0) : atMs))
+    onreserve(lane, proposal(gap, spanMs > 25 * HOUR_MS ? hourOf(atMs) : atMs))
   }
 </script>
 

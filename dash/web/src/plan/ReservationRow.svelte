@@ -7,10 +7,9 @@
   import { live } from '../lib/live.svelte'
   import { reserving } from '../lib/reserving.svelte'
   import { cpuText } from '../lib/status'
-  import Command from '../parts/Command.svelte'
   import HolderActs from '../parts/HolderActs.svelte'
+  import Login from './Login.svelte'
   import ShareActs from './ShareActs.svelte'
-  import { login, sshCommand } from './ssh.svelte'
   import { awaitedText, namesText } from './words'
 
   /** `waiters` may have those for other machines too. */
@@ -45,7 +44,7 @@
     {#if reserving.notes[vm.id]}<span class="small" data-note>{reserving.notes[vm.id]} That condition has excluded no machine.</span>{/if}
     {#if vm.unobserved}<span class="small" data-unobserved>Its peer does not answer, so this is the last known state.</span>{/if}
   </div>
-  {#if terms?.address && (isOwn || isGuest)}<div class="address"><Command text={sshCommand(terms.address, login.account)} /></div>{/if}
+  {#if terms?.address && (isOwn || isGuest)}<div class="address"><Login address={terms.address} /></div>{/if}
   <div class="acts">
     <ShareActs {vm} />
     {#if isOwn}<HolderActs {vm} />{/if}

@@ -12,11 +12,11 @@ export function chooseAccount(account: string): void {
   keep('account', account || null)
 }
 
-/** An address that is not HOST or HOST:PORT, such as a URL, stays as it is. */
-export function sshCommand(address: string, account: string): string {
+/** Null: the address is not HOST or HOST:PORT. It is free text, which nobody should paste into a shell. */
+export function sshCommand(address: string, account: string): string | null {
   const [, bracketed, named, port, bare] = /^(?:\[([\w.:%]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?$|^([\da-f]*:[\da-f]*:[\w.:%]*)$/i.exec(address) ?? []
   const host = bracketed ?? named ?? bare
   const user = account.trim()
   const target = /^\w[\w.-]*$/.test(user) ? `${user}@${host}` : user === '' ? host : `-l ${word(user)} ${host}`
-  return host === undefined ? address : `ssh ${port === undefined ? '' : `-p ${port} `}${target}`
+  return host === undefined ? null : `ssh ${port === undefined ? '' : `-p ${port} `}${target}`
 }

@@ -8,6 +8,8 @@ import type { Waiter } from '../lib/line'
 import type { Lane } from '../lib/timeline'
 
 const WAITERS_NAMED = 3
+/** A slice's time drifts against the wall clock. */
+const SAME_END_MS = 60_000
 
 /** The first that applies counts. */
 const CLOSED = [['unreachable', 'unreachable'], ['team', 'only for its team'], ['cordoned', 'cordoned'], ['down', 'down'], ['cleaning', 'cleaning'], ['host', 'only in shares']] as const
@@ -58,7 +60,7 @@ export interface Told {
   readonly detail: string
 }
 
-/** `vm` is the notice's reservation or booking, if the user still has it. Null: it is outdated without that. */
+/** `vm` is the notice's reservation or booking, if the user still has it. Null: the notice is outdated. */
 export function noticeText({ kind, name, machine, startsMs, endsMs, by, reason, isTaken }: Notice, vm: Vm | undefined, now: number): Told | null {
   const why = reason && `The reason is “${reason}”.`
   const booking = `booking of ${machine} for ${clock(startsMs, 0)}`
@@ -79,5 +81,6 @@ export function noticeText({ kind, name, machine, startsMs, endsMs, by, reason, 
       : { headline: `${by} shortened your reservation of ${machine}`, detail: `${end} ${why}` },
     moved: { headline: `${by} moved your booking of ${machine}`, detail: `${name} is now from ${clock(startsMs, 0)} to ${clock(endsMs, startsMs)}.` },
   }
-  return lasting[kind] ?? (vm === undefined ? null : (passing[kind] ?? null))
+  const isUndone = kind === 'shortened' && vm?.terms?.reserved === true && !vm.terms.held && Math.abs(vm.terms.endsMs - endsMs) > SAME_END_MS
+  return lasting[kind] ?? (vm === undefined || isUndone ? null : (passing[kind] ?? null))
 }

@@ -10,8 +10,10 @@ const iso = (ms) => new Date(ms).toISOString()
 const local = (ms, timeZone) => new Date(ms).toLocaleString('sv', { timeZone }).slice(0, 16).replace(' ', 'T')
 const clock = (ms, zone) => local(ms, zone).slice(-5)
 const dayText = (ms, timeZone) => ['weekday', 'day', 'month'].map((part) => new Date(ms).toLocaleString('en-US', { timeZone, [part]: part === 'day' ? 'numeric' : 'short' })).join(' ')
+/** Read once, because midnight may pass during the script. */
+const DAY_MS = new Date(Date.now() + 72 * HOUR_MS).setUTCHours(0, 0, 0, 0)
 /** This hour of UTC, three days ahead. From 3 to 14, that is the same day in both zones. */
-const ahead = (hour) => new Date(Date.now() + 72 * HOUR_MS).setUTCHours(0, 0, 0, 0) + hour * HOUR_MS
+const ahead = (hour) => DAY_MS + hour * HOUR_MS
 
 async function api(method, path, body, as = token) {
   const response = await fetch(url + path, { method, headers: { Authorization: `Bearer ${as}`, 'Idempotency-Key': crypto.randomUUID(), 'Content-Type': 'application/json' }, body: body && JSON.stringify(body) })
@@ -179,8 +181,7 @@ try {
   await signIn(later, anaToken, '/reservations')
   await shows(later, '[data-ended]', /night on pi-12\s*Your turn came at .*because its time was up/)
   await press(later, 'Dismiss night')
-  await later.reload()
-  await later.waitForResponse((response) => response.url().includes('/v1/history?owner=ana'))
+  await Promise.all([later.waitForResponse((response) => response.url().includes('/v1/history?owner=ana')), later.reload()])
   await shows(later, '[data-own] [data-booking]', 'class')
   check((await later.locator('[data-ended]').count()) === 0, 'a dismissed row has come back')
   await later.context().close()
@@ -206,6 +207,29 @@ try {
   await take('gpu-1', { ttl: '2h', name: 'model' }, anaToken)
   await ana.goto(`${url}/reservations`)
   await shows(ana, '[data-own] [data-vm]', 'ssh -p 2222 lab@10.0.1.2')
+
+  step('an address that is no host is not offered as a command')
+  const power = await take('pdu-1', { ttl: '1h', name: 'power' }, anaToken)
+  await shows(ana, `[data-vm="${power.id}"] [data-address]`, '<b>pdu</b>;reboot')
+  check((await ana.locator(`[data-vm="${power.id}"] code`).count()) === 0, 'free text is shown as a command')
+
+  step('an idle reservation gets its former end back, also after a refusal, and its notice goes')
+  for (const [machine, terms, offer] of [['pi-5', {}, 'Keep it without an end'], ['pi-6', { ttl: '9h' }, /^Keep it until/]]) {
+    const idle = await take(machine, { ...terms, name: 'dozing' }, benToken)
+    await order('find_idle', machine, idle.id)
+    await shows(ben, '[data-notice]', `Your reservation of ${machine} seems idle`)
+    await press(ben, 'Extend dozing')
+    await fill(ben, { 'New end': 'soon' })
+    await refuses(ben, 'must be a duration')
+    await lookAtBoth(ben, 'plan-idle')
+    await accept(ben, offer)
+    await ben.locator('[data-notice]', { hasText: machine }).waitFor({ state: 'detached' })
+    const endOf = (vm) => Date.parse(vm.ends_at) || 0
+    const [kept] = (await api('GET', `/v1/vms?machine=${machine}`)).vms
+    check(Math.abs(endOf(kept) - endOf(idle)) < HOUR_MS / 60, `it ends at ${kept.ends_at}, and not at ${idle.ends_at}`)
+    await api('DELETE', `/v1/vms/${idle.id}`, undefined, benToken)
+    await ben.locator(`[data-vm="${idle.id}"]`).waitFor({ state: 'detached' })
+  }
 
   step('a hand-over, whose notice and the axis stay in view')
   await ben.setViewportSize({ width: 1440, height: 500 })
@@ -253,7 +277,18 @@ try {
   await shows(ben, 'main', new RegExp(`never started.*Planned start\\s*${dayText(ahead(24 * 20), TOKYO)}.*Cancelled.*because admin cancelled it: exam`, 's'))
   await lookAtBoth(ben, 'plan-cancelled')
 
-  step('a change of daylight time has its own hours, and a skipped one is refused')
+  step('a refused request for several machines leaves no rows of ends')
+  await take('pi-4', { ttl: '1h' })
+  await ben.goto(`${url}/reservations?q=board%3Drpi4`)
+  await press(ben, 'Reserve a machine…')
+  await fill(ben, { Name: 'all', 'How many': '12', 'Ends after': '10m' })
+  await dialogOf(ben).getByLabel('If it is taken').uncheck()
+  await refuses(ben, /\w/)
+  await ben.reload()
+  await shows(ben, '[data-ended]', /last on pi-9.*admin cancelled it/s)
+  check((await ben.locator('[data-ended]', { hasText: /all on pi-/ }).count()) === 0, 'machines that the user never had have ended')
+
+  step('a change of daylight time has its own hours, a skipped or repeated one is refused, and a period across it has its true length')
   await ana.goto(`${url}/reservations?from=2099-03-26T23:00:00Z`)
   await press(ana, 'Sun 29 Mar')
   await ana.locator('[data-days]', { hasText: 'Fri' }).waitFor({ state: 'detached' })
@@ -261,6 +296,15 @@ try {
   check(Math.abs(sixAt - 5 / 23) < 1e-6, `06:00 is at ${sixAt} of a day of 23 hours`)
   await find(ana, '2099-03-29T02:30', '2099-03-29T05:00')
   await shows(ana, '[data-finder] [role="alert"]', 'skips or repeats 02:30')
+  await press(ana, 'Reserve pi-8')
+  await dialogOf(ana).getByLabel('Book it for a later time').check()
+  await fill(ana, { From: '2099-10-25T01:00', Until: '2099-10-25T02:15' })
+  await refuses(ana, 'skips or repeats 02:15')
+  await fill(ana, { Until: '2099-10-25T04:00' })
+  // In summer, no change is near enough to be booked, so the request stands for the booking.
+  await ana.route('**/v1/vms', (route) => route.fulfill({ status: 409, json: {} }), { times: 1 })
+  const [asked] = await Promise.all([ana.waitForResponse('**/v1/vms').then((response) => response.request()), dialogOf(ana).locator('[data-submit]').click()])
+  check(hasTimes(asked.postDataJSON(), Date.parse('2099-10-24T23:00Z'), Date.parse('2099-10-25T03:00Z')), `the page has asked for ${asked.postData()}`)
 
   step('a form keeps what was typed through a restart, and the page follows again')
   await ana.goto(`${url}/reservations`)
@@ -275,7 +319,7 @@ try {
   await until('the new booking in view', () => isInView(ana.locator('[data-own] [data-booking]', { hasText: 'patient' })))
   check(hasTimes((await booked('patient'))[0], ahead(29), ahead(33)), 'the form has lost its times')
 
-  const wrong = [ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of 50[34]|ERR_CONNECTION|ERR_EMPTY|WebSocket/.test(words))
+  const wrong = [ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of 400 .*\/extend|status of 50[34]|ERR_CONNECTION|ERR_EMPTY|WebSocket/.test(words))
   check(wrong.length === 0, `the pages have complained: ${wrong}`)
 } catch (error) {
   await failed(chrome, now, error)
