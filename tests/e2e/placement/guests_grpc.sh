@@ -1,6 +1,6 @@
 #!/bin/bash
 # A gRPC client names a guest, offers a machine, takes it over and moves a booking. Each user pays for their own time.
-# Labels: slow cost=5
+# Labels: slow no-asan cost=5
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/clock.sh"
 . "$root/tests/e2e/lib/grpc.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A clean-up spares a name's bookings also when the slice has forgotten the reservation that it meant.
-# Labels: slow cost=5
+# Labels: slow no-asan cost=5
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/clock.sh"
 . "$root/tests/e2e/lib/held.sh"
