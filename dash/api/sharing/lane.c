@@ -96,7 +96,7 @@ static int holders_first(const void *left, const void *right)
 
 static void find_vms(struct lane *lane, const struct holdings *holdings, const char *slice)
 {
-    lane->vms = (const Fly__V1__Vm **)calloc(holdings->count + 1, sizeof *lane->vms);
+    lane->vms = (const Fly__V1__Vm **)calloc(holdings->count + 1, sizeof(void *));
     FLY_CHECK(lane->vms != NULL);
     for (const struct holding *h = holdings->items; h < holdings->items + holdings->count; h++) {
         if (strcmp(h->machine, lane->machine.name) == 0 && strcmp(h->vm->slice, slice) == 0) {
@@ -104,7 +104,7 @@ static void find_vms(struct lane *lane, const struct holdings *holdings, const c
             lane->holder_count += !is_booking(h->vm);
         }
     }
-    qsort((void *)lane->vms, lane->count, sizeof *lane->vms, holders_first);
+    qsort((void *)lane->vms, lane->count, sizeof(void *), holders_first);
 }
 
 /* The slice's answer is newer than the picture, so it overrules that. */

@@ -111,8 +111,8 @@ static bool fetch_bookable(struct task *task, struct session *session, struct ti
     }
     t->bookable = (Fly__V1__CandidatesReply *)task->reply.message;
     if (t->bookable->n_candidates > 0) {
-        qsort((void *)t->bookable->candidates, t->bookable->n_candidates,
-              sizeof *t->bookable->candidates, by_machine);
+        qsort((void *)t->bookable->candidates, t->bookable->n_candidates, sizeof(void *),
+              by_machine);
     }
     return true;
 }
@@ -125,7 +125,7 @@ static bool is_bookable(const struct timeline *t, char *name)
 
     return t->bookable->n_candidates > 0 &&
            bsearch((const void *)&key, (const void *)t->bookable->candidates,
-                   t->bookable->n_candidates, sizeof *t->bookable->candidates, by_machine) != NULL;
+                   t->bookable->n_candidates, sizeof(void *), by_machine) != NULL;
 }
 
 static bool has_lane(const struct timeline *t, const struct machine_page_row *row)
@@ -147,7 +147,7 @@ static int by_name(const void *left, const void *right)
 
 static void trim(struct timeline *t)
 {
-    qsort((void *)t->best, t->count, sizeof *t->best, by_name);
+    qsort((void *)t->best, t->count, sizeof(void *), by_name);
     t->is_trimmed = t->count >= t->limit;
     t->count = t->is_trimmed ? t->limit : t->count;
 }
@@ -183,7 +183,7 @@ static void consider(struct timeline *t, const struct dash_state *state, uint32_
 static void choose(struct timeline *t, struct dash_state *state)
 {
     t->page.rows = reallocarray(NULL, 2 * (size_t)t->limit, sizeof *t->page.rows);
-    t->best = (struct machine_page_row **)calloc(2 * (size_t)t->limit, sizeof *t->best);
+    t->best = (struct machine_page_row **)calloc(2 * (size_t)t->limit, sizeof(void *));
     FLY_CHECK(t->page.rows != NULL && t->best != NULL);
     for (uint32_t i = 0; i < 2 * t->limit; i++) {
         t->best[i] = &t->page.rows[i];
