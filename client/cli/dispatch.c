@@ -9,7 +9,7 @@
 #include "proto/base/check.h"
 #include "proto/base/help.h"
 
-enum { ENTRIES_MAX = 128, WORD_SIZE = 24, SPELLING_SIZE = 5 * WORD_SIZE };
+enum { ENTRIES_MAX = 128, WORD_SIZE = 24, SPELLING_SIZE = 5 * WORD_SIZE, SHORT_GROUPS = 3 };
 
 struct command_table {
     const char *name;
@@ -70,20 +70,20 @@ static bool wants_help(const char *word)
            strcmp(word, "help") == 0 || strcmp(word, "--help=all") == 0;
 }
 
-/* The short help ends before the second heading. Returns the number of commands that it omits. */
+/* The short help has the first groups, without blank lines so that it fits a screen. Returns the
+ * number of commands that it omits. */
 static size_t put_entries(bool all)
 {
     char word[WORD_SIZE];
-    bool omits = false;
+    size_t groups = 0;
     size_t omitted = 0;
 
     for (const struct command_entry *e = table.entries; e < table.entries + table.count; e++) {
-        if (e->run == NULL && all) {
-            (void)printf("%s%s\n", e > table.entries ? "\n" : "", e->names);
+        groups += e->run == NULL;
+        if (!all && groups > SHORT_GROUPS) {
+            omitted += e->help != NULL;
         } else if (e->run == NULL) {
-            omits = e > table.entries;
-        } else if (e->help != NULL && omits) {
-            omitted++;
+            (void)printf("%s%s\n", all ? "\n" : "", e->names);
         } else if (e->help != NULL) {
             (void)printf("  %-11s %s\n", first_name(e, word), e->help);
         }
@@ -106,7 +106,7 @@ static void put_help(bool all)
     if (strcmp(spelling, table.name) != 0) {
         (void)printf(FLY_HELP_SAME_AS "\n", table.name);
     }
-    (void)fputs(has_headings ? "\n" : "\nCommands:\n", stdout);
+    (void)fputs(has_headings ? "" : "\nCommands:\n", stdout);
     const size_t omitted = put_entries(all);
     (void)printf("\nRun '%s COMMAND --help' for details", spelling);
     if (omitted > 0) {

@@ -150,7 +150,7 @@ COMMAND_MAIN(command_machines)
         {"ready", command_machines_ready, "Declare a machine clean and working", "pi-01"},
         {"drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta"},
         {"maintain", command_machines_maintain, "Book listed machines for a maintenance",
-         "--where rack=3 --at \"tue 9:00\" --until 12:00 --reason firmware"},
+         "pi-01 --at 9:00 --until 12:00 --reason repair"},
         {"tend", command_machines_tend, "Check listed machines, and clean them after each use",
          "--check tcp:22 --clean ./wipe.sh"},
         {"remove", command_machines_remove, "Remove a machine from the cluster", NULL},

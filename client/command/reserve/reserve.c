@@ -126,9 +126,8 @@ static const struct argp_option *list_options(void)
         "whole-machine", "device",    "urgent"};
     static struct argp_option options[9 + FLY_ARRAY_COUNT(shared) + 1] = {
         {"at", KEY_AT, "WHEN", 0,
-         "Book whole machines, all or none, from this time on, such as 14:00, \"thu 14:00\", "
-         "2026-11-01T09:30 "
-         "or +2h",
+         "Book whole machines, all or none, from a time such as \"thu 14:00\", 2026-11-01T09:30 or "
+         "+2h",
          0},
         {"until", KEY_UNTIL, "WHEN", 0,
          "End the reservation at this time, instead of after --ttl. With --at, it counts from the "

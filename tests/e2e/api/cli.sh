@@ -12,6 +12,10 @@ expect_exit 0 flyrpc --help
 for word in deploy machines databases doctor login restart protect backup members regions candidates launch watch; do
     grep -qE "^  $word +[A-Z]" "$out" || fail "the short help has no summary of $word"
 done
+for word in reserve list ssh extend destroy usage; do
+    grep -qE "^  $word +[A-Z]" <(sed -n '/^Sharing machines:/,/^Apps:/p' "$out") || fail "$word is not under sharing"
+done
+expect_equal "$(grep ':$' "$out" | xargs)" "The cluster: Sharing machines: Apps:" "the groups"
 cp "$out" "$tmp/help"
 expect_exit 64 flyrpc
 cmp -s "$err" "$tmp/help" && [ ! -s "$out" ] || fail "flyrpc alone does not print its help on stderr"
