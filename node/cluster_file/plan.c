@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/cluster_file/column_rules.h"
+#include "node/cluster_file/defaults.h"
 #include "node/cluster_file/row.h"
 #include "node/inventory/inventory_sheet.h"
 
@@ -203,6 +204,7 @@ enum fly_status file_plan(const struct cluster_file *stored, const struct catalo
                           struct inventory *next, Fly__V1__ApplyMachinesReply *reply,
                           struct pool *pool, struct fly_error *error)
 {
+    file_defaults_keep_regions(stored, catalog, next);
     const struct pairing p = pair_rows(stored, next, pool);
     const struct file_change change = {stored, catalog, next, p.before};
     const struct listing busy = {catalog, true, reply, pool};
@@ -217,6 +219,7 @@ enum fly_status file_plan(const struct cluster_file *stored, const struct catalo
         }
     }
     next->machine_count = count;
+    file_defaults_keep_sizes(&change);
     if (column_rules_check(&change, error) != FLY_OK) {
         return error->status;
     }

@@ -261,8 +261,7 @@ enum fly_status bring_less_reserve(struct bring_size *host, const struct config_
     return FLY_OK;
 }
 
-/* For a host whose owner named no region. It claims no location. */
-static const char default_region[] = "LAN";
+static const char default_region[] = INVENTORY_DEFAULT_REGION;
 
 enum fly_status bring_host(struct inventory *out, const struct config_run *run,
                            struct fly_error *error)

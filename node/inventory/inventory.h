@@ -32,6 +32,12 @@ enum {
     INVENTORY_BAD_LINES_MAX = 20,
 };
 
+/* For a host or a row that was given no region. It claims no location. */
+#define INVENTORY_DEFAULT_REGION "LAN"
+/* For a new row of a file without sizes, which is enough to reserve its machine whole. */
+#define INVENTORY_DEFAULT_CORES 1
+#define INVENTORY_DEFAULT_MEMORY UINT64_C(1000000000)
+
 /* So that the sum over all machines stays below 2^63. */
 #define INVENTORY_MEMORY_MAX UINT64_C(100000000000000)
 
@@ -125,6 +131,11 @@ struct inventory {
     char *bad_rows[INVENTORY_BAD_LINES_MAX]; /* "file:line: text" for each of those */
     size_t bad_line_count;
     char default_region[16]; /* for rows without a region; may be empty */
+    /* The cluster's file may lack these columns. Its rows then have the defaults, which
+     * node/cluster_file/defaults.h replaces for the machines that exist. */
+    bool lacks_region;
+    bool lacks_cores;
+    bool lacks_memory;
 };
 
 /* Frees what it holds and makes it empty. */

@@ -273,6 +273,9 @@ static enum fly_status check_unique(struct rows *rows, struct csv_table *table,
         if (answer == INVENTORY_SET_NO_MEMORY) {
             return no_memory(table);
         }
+        if (answer == INVENTORY_SET_THERE && rows->inventory->lacks_region) {
+            return csv_refuse_value(table, ADDRESS, "is already on line %u", line);
+        }
         if (answer == INVENTORY_SET_THERE) {
             return csv_refuse_value(table, ADDRESS, "is already in region %s on line %u",
                                     machine->region, line);
@@ -318,7 +321,7 @@ static enum fly_status take_region(struct rows *rows, struct csv_table *table, c
 {
     struct inventory_region region = {0};
 
-    if (inventory_find_region(rows->inventory, code) != NULL) {
+    if (rows->inventory->lacks_region || inventory_find_region(rows->inventory, code) != NULL) {
         return FLY_OK;
     }
     for (size_t i = 0; i < rows->region_count; i++) {
@@ -353,24 +356,25 @@ static bool has_own_region(const struct rows *rows, const struct csv_table *tabl
 
 static enum fly_status take_header(void *user, struct csv_table *table)
 {
-    const struct {
-        int slot;
-        const char *name;
-    } needed[] = {{REGION, "region"}, {CORES, "cores"}, {sizes_memory_slot(table), "memory_bytes"}};
+    struct inventory *inventory = ((struct rows *)user)->inventory;
+    const bool has_names = csv_has(table, NAME) || csv_has(table, HOSTNAME) || csv_has(table, HOST);
+    /* The first reading must fail, so that titles such as "CPUs" are tried before a default. */
+    const bool has_defaults = inventory->for_cluster && table->loose && has_names;
 
-    const struct inventory *inventory = ((const struct rows *)user)->inventory;
-    const bool region_given = inventory->default_region[0] != '\0';
-
-    if (!csv_has(table, REGION) && inventory->for_cluster && !region_given) {
-        return csv_refuse_row(table, "column 'region' is missing, and no region was given");
+    inventory->lacks_region = !csv_has(table, REGION) && inventory->default_region[0] == '\0';
+    inventory->lacks_cores = !csv_has(table, CORES);
+    inventory->lacks_memory = !csv_has(table, sizes_memory_slot(table));
+    if (inventory->lacks_region && !has_defaults) {
+        return csv_refuse_row(table, "column 'region' is missing%s",
+                              inventory->for_cluster ? ", and no region was given" : "");
     }
-    for (size_t i = region_given ? 1 : 0; i < FLY_ARRAY_COUNT(needed); i++) {
-        if (!csv_has(table, needed[i].slot)) {
-            return csv_refuse_row(table, "column '%s' is missing", needed[i].name);
-        }
+    if (inventory->lacks_cores && (!has_defaults || csv_has(table, CORES_ALLOCATED))) {
+        return csv_refuse_row(table, "column 'cores' is missing");
     }
-    if (!csv_has(table, NAME) && !csv_has(table, HOSTNAME) && !csv_has(table, HOST) &&
-        !csv_has(table, ADDRESS)) {
+    if (inventory->lacks_memory && (!has_defaults || csv_has(table, MEMORY_ALLOCATED))) {
+        return csv_refuse_row(table, "column 'memory_bytes' is missing");
+    }
+    if (!has_names && !csv_has(table, ADDRESS)) {
         return csv_refuse_row(table, "column 'name' is missing");
     }
     if (table->misspelt[0] != '\0' && !csv_has(table, TEAMS)) {
@@ -404,7 +408,7 @@ static bool is_total(const struct rows *rows, const struct csv_table *table)
         const char *name = table->fields[slot].text;
         /* Where no row needs a region, a machine such as "consumer-1" must not pass for a sum. */
         const bool part_counts =
-            rows->inventory->default_region[0] == '\0' ||
+            (rows->inventory->default_region[0] == '\0' && !rows->inventory->lacks_region) ||
             (is_sum && !fly_name_ok(name) && strpbrk(name, "0123456789") == NULL);
         for (size_t i = 0; i < FLY_ARRAY_COUNT(words); i++) {
             if (part_counts ? strcasestr(name, words[i]) != NULL
@@ -419,6 +423,10 @@ static bool is_total(const struct rows *rows, const struct csv_table *table)
 
 static enum fly_status take_code(struct rows *rows, struct csv_table *table, char out[static 16])
 {
+    if (rows->inventory->lacks_region) {
+        (void)fly_copy_string(out, 16, INVENTORY_DEFAULT_REGION);
+        return FLY_OK;
+    }
     if (rows->inventory->default_region[0] != '\0' && !has_own_region(rows, table)) {
         rows->used_default_region = true;
         (void)fly_copy_string(out, 16, rows->inventory->default_region);

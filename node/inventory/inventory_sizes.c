@@ -28,6 +28,10 @@ enum fly_status sizes_take_cores(struct csv_table *table, struct inventory_machi
     uint64_t total = 0;
     uint64_t gone = 0;
 
+    if (!csv_has(table, CORES)) {
+        machine->cores = INVENTORY_DEFAULT_CORES;
+        return FLY_OK;
+    }
     drop_word(&table->fields[CORES]);
     enum fly_status status = csv_take_number(table, CORES, 1, INVENTORY_CORES_MAX, &total);
     if (status == FLY_OK && !csv_empty(table, CORES_ALLOCATED)) {
@@ -51,8 +55,10 @@ static bool is_missing(const struct csv_field *field)
 
 bool sizes_are_missing(const struct csv_table *table)
 {
-    return is_missing(&table->fields[CORES]) ||
-           is_missing(&table->fields[sizes_memory_slot(table)]);
+    const int memory = sizes_memory_slot(table);
+
+    return (csv_has(table, CORES) && is_missing(&table->fields[CORES])) ||
+           (csv_has(table, memory) && is_missing(&table->fields[memory]));
 }
 
 static bool has_unit(const struct csv_field *field)
@@ -125,6 +131,10 @@ enum fly_status sizes_take_memory(struct csv_table *table, struct inventory_mach
 
     const struct csv_field *field = &table->fields[slot];
 
+    if (!csv_has(table, slot)) {
+        machine->memory_bytes = INVENTORY_DEFAULT_MEMORY;
+        return FLY_OK;
+    }
     if (continues_after_unit(field) && !fly_size_parse(field->text, &total)) {
         return csv_refuse_value(table, slot,
                                 "has text after its unit: write only the size, such as 64GB");

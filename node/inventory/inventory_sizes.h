@@ -34,7 +34,8 @@ int sizes_memory_slot(const struct csv_table *table);
 /* Whether the row lacks its cores or its memory, as exports show a machine that is down. */
 bool sizes_are_missing(const struct csv_table *table);
 
-/* What the row has, less what it says is allocated already; refusals as csv_refuse_value. */
+/* What the row has, less what it says is allocated already, or the default in a file without the
+ * column; refusals as csv_refuse_value. */
 enum fly_status sizes_take_cores(struct csv_table *table, struct inventory_machine *machine);
 enum fly_status sizes_take_memory(struct csv_table *table, struct inventory_machine *machine);
 

@@ -65,7 +65,6 @@ apply 0 first.csv --yes
 
 step "--region serves a file without regions, and a machine that is down keeps its size"
 printf 'name,cores,memory,status\none,4,8GB,up\nconsumer,4,8GB,up\nm2,,,down\nnew,0,0,down\nTotal,8,16GB,\n' >plain.csv
-apply 64 plain.csv
 apply 0 plain.csv --region sin --yes
 expect_text "$err" "machine new is down and has no size"
 stored '.version == 4 and (.rows | map([.name, .region, .cores, .status])) ==

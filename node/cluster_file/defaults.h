@@ -1,0 +1,18 @@
+/*
+ * defaults - a file without the columns for regions, cores or memory.
+ *
+ * The reader has given each row the defaults. Only new machines get those: a shorter sheet must
+ * neither move nor shrink a machine that exists.
+ */
+#ifndef FLY_NODE_CLUSTER_FILE_DEFAULTS_H
+#define FLY_NODE_CLUSTER_FILE_DEFAULTS_H
+
+#include "node/cluster_file/column_rules.h"
+
+/* Comes before the rows are paired, because an address identifies a machine only in its region. */
+void file_defaults_keep_regions(const struct cluster_file *stored, const struct catalog *catalog,
+                                struct inventory *next);
+/* Also adds a warning that says what the new machines get. */
+void file_defaults_keep_sizes(const struct file_change *change);
+
+#endif

@@ -1,0 +1,47 @@
+#!/bin/bash
+# A machines file needs only names and addresses. New machines get a default size and region, and all others keep theirs.
+# Labels: slow
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/rows.sh"
+
+# apply CODE OPTION LINE...
+apply() {
+    printf '%s\n' "${@:3}" >"$file"
+    expect_exit "$1" flyrpc machines apply "$file" "$2"
+}
+# machines_become "NAME REGION CORES GB"...
+machines_become() {
+    wait_for 60 "the machines $*" machines_are \
+        "map(\"\(.name) \(.region) \(.cores) \(.memory_bytes / 1e9)\") | sort | join(\" \") == \"$*\""
+}
+
+cluster_init p1
+start_member p1
+use_edges regions,launch,read,destroy,admin p1
+
+step "other titles still count before a default does"
+apply 0 --json 'Name,Site,CPUs,RAM (GB),Address' gpu,FRA,32,256,10.0.1.1 pi,SIN,4,8,10.0.2.1
+machines_become "gpu FRA 32 256" "pi SIN 4 8"
+
+step "a short sheet changes nothing, even after a rename, and a name with 'sum' is no row of totals"
+apply 0 --json name,address gpu,10.0.1.1 pi,10.0.2.1
+expect_json '.version == 1 and .warnings == []'
+apply 0 --json name,address gpu,10.0.1.9 board,10.0.2.1 consumer,10.0.3.1
+expect_json '[.added, .changed, .renamed, .removed] == [1, 1, 1, 0]'
+expect_text "$err" "1 new machine gets the defaults for missing columns: region LAN, 1 core, 1 GB of memory"
+machines_become "board SIN 4 8" "consumer LAN 1 1" "gpu FRA 32 256"
+expect_exit 0 flyrpc reserve consumer --wait-for-room 60s -- printenv FLY_MACHINE_ADDRESS
+expect_equal "$(cat "$out")" 10.0.3.1 "the address"
+
+step "each column may be missing alone, and a row that is down needs no size then"
+apply 0 --json name,address,memory_gb,status gpu,10.0.1.9,512,up board,10.0.2.1,8,up consumer,10.0.3.1,2,up new,10.0.4.1,4,down
+machines_become "board SIN 4 8" "consumer LAN 1 2" "gpu FRA 32 512" "new LAN 1 4"
+
+step "no default stands in for a cell, a name, or the total of an allocated part"
+apply 64 --yes name,address,cores gpu,10.0.1.9,
+apply 64 --yes address 10.0.1.9
+apply 64 --yes name,address,cores_allocated gpu,10.0.1.9,2
+expect_text "$err" "column 'cores' is missing"
+apply 64 --yes name,address gpu,10.0.1.9 board,10.0.1.9
+expect_text "$err" "is already on line 2"
+stop_node p1
