@@ -118,6 +118,17 @@ static const struct familiar options[] = {
      "this command runs a one-off program in an app; 'flyrpc deploy IMAGE' keeps an image running"},
     {"flyrpc launch", " --machine --host --node ", NULL, "--candidates NAME chooses the machine"},
     {"flyrpc reserve", " --machine --host --node ", NULL, "--candidates NAME chooses the machine"},
+    {"flyrpc reserve", " --for --duration ", "--ttl", NULL},
+    {"flyrpc reserve", " --note --reason --comment ", NULL,
+     "--name tells others what a reservation is for, as in --name flaky-boot"},
+    {"flyrpc machines cordon", " --at --until --ttl ", NULL,
+     "a cordon begins now, and has no end; for a period, use 'flyrpc machines maintain NAME --at "
+     "WHEN --until WHEN --reason TEXT'"},
+    {"flyrpc machines cordon", " --device --gpu ", NULL,
+     "a cordon closes a whole machine; to leave out one device, list the others in the column "
+     "'devices' of the machines file, as in gpu=[0 1 3]"},
+    {"flyrpc destroy", " --owner --user --subject ", NULL,
+     "give the ids that 'flyrpc list --subject USER' shows, with --booked for bookings"},
     {"flyrpc list", " --user --owner ", "--subject", NULL},
     {"flyrpc list", " --mine ", NULL, "--subject USER lists one user's VMs"},
     {"flyrpc machines list", " --label ", NULL, "--where selects machines by their labels"},

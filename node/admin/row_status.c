@@ -161,8 +161,11 @@ bool row_status_explain_waiting(const struct front *f, struct row_query query, s
     if (search.found.kind != ROW_WAITS_FOR_PEER) {
         refusal_set(out, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true,
                     "`flyrpc doctor` says what to do",
-                    "row %s waits, because machine %s has its %s", row.name, search.found.machine,
-                    search.found.kind == ROW_WAITS_FOR_NAME ? "name" : "address");
+                    search.found.kind == ROW_WAITS_FOR_NAME
+                        ? "row %s has a new address or region, and waits until the present "
+                          "machine %s is empty"
+                        : "row %s waits, because machine %s has its address",
+                    row.name, search.found.machine);
         return true;
     }
     if (silent == 0) {

@@ -12,6 +12,7 @@
 #include "proto/base/append.h"
 #include "proto/base/id.h"
 #include "proto/model/devices.h"
+#include "proto/model/region_list.h"
 
 static bool refuse(struct rpc_call *call, const char *message, const char *hint)
 {
@@ -97,7 +98,8 @@ static void describe_wish(const struct launch_spec *spec, char out[static REFUSA
     size_t size = 0;
 
     out[0] = '\0';
-    if (!spec->any) {
+    /* A token's region replaces "any", but `asked` keeps the user's word. */
+    if (!spec->any && !region_is_any(spec->asked)) {
         fly_text_append(out, REFUSAL_TEXT_SIZE, &size, " in %s", spec->asked);
     }
     if (devices_given(&spec->terms.devices)) {

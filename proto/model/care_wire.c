@@ -70,7 +70,7 @@ const char *care_change_name(Fly__V1__CareChange change)
 const char *care_reason(const Fly__V1__MachineCare *pb, char out[static CARE_TEXT_SIZE])
 {
     static const char *const phases[] = {"waiting for its other VMs to end",
-                                         "waiting for `machines tend`", "running",
+                                         "waiting for `machines tend`", "the script is running",
                                          "to be tried again", "declared clean, and stopping"};
     const char *phase = name_in(phases, FLY_ARRAY_COUNT(phases), (size_t)pb->phase);
     size_t size = 0;
@@ -79,9 +79,9 @@ const char *care_reason(const Fly__V1__MachineCare *pb, char out[static CARE_TEX
     if (pb->state == FLY__V1__CARE_STATE__CARE_DOWN) {
         fly_text_append(out, CARE_TEXT_SIZE, &size, "check failed");
     } else {
-        fly_text_append(out, CARE_TEXT_SIZE, &size, "after %s, %s",
-                        pb->last_owner[0] != '\0' ? pb->last_owner : "a loss of data",
-                        phase != NULL ? phase : "in progress");
+        fly_text_append(out, CARE_TEXT_SIZE, &size, "%s%s; %s",
+                        pb->last_owner[0] != '\0' ? "last used by " : "after a loss of data",
+                        pb->last_owner, phase != NULL ? phase : "in progress");
     }
     if (pb->failures > 0) {
         fly_text_append(out, CARE_TEXT_SIZE, &size, "; attempt %u failed", pb->failures);
@@ -102,7 +102,7 @@ const char *care_describe(const Fly__V1__MachineCare *pb, int64_t wall_ms,
     if (age_s > 0) {
         fly_duration_format((uint32_t)(age_s < 600 ? age_s : age_s / 60 * 60), age);
     }
-    (void)snprintf(out, CARE_TEXT_SIZE, "%s for %s (%.*s)",
+    (void)snprintf(out, CARE_TEXT_SIZE, "%s for %s so far (%.*s)",
                    pb->state == FLY__V1__CARE_STATE__CARE_DOWN       ? "down"
                    : pb->state == FLY__V1__CARE_STATE__CARE_CLEANING ? "cleaning"
                                                                      : "cleaning a share",

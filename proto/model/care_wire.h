@@ -35,9 +35,9 @@ const char *care_state_name(Fly__V1__CareState state);
 const char *care_phase_name(Fly__V1__CarePhase phase);
 const char *care_change_name(Fly__V1__CareChange change);
 
-/* Why it is closed: "after ana, waiting for `machines tend`". Returns `out`. */
+/* Why it is closed: "last used by ana; waiting for `machines tend`". Returns `out`. */
 const char *care_reason(const Fly__V1__MachineCare *pb, char out[static CARE_TEXT_SIZE]);
-/* The state, its age and that reason: "down for 5m (check failed: no route)". Returns `out`. */
+/* The state, its age and that reason: "down for 5m so far (check failed)". Returns `out`. */
 const char *care_describe(const Fly__V1__MachineCare *pb, int64_t wall_ms,
                           char out[static CARE_TEXT_SIZE]);
 

@@ -235,6 +235,8 @@ static int run(struct transfer *t)
 
 /* --- the command line --- */
 
+#define RSYNC_HINT "for a reserved machine, use rsync -e 'flyrpc ssh' FILE NAME:PATH"
+
 /* As for Docker, a local path with a colon must begin with / or a dot. */
 static bool is_remote(const char *word)
 {
@@ -297,7 +299,10 @@ static void take_paths(struct transfer *t)
     if (is_stream(t->local)) {
         command_usage("for a stream, use 'flyrpc exec APP -- cat FILE' or 'flyrpc volume export'");
     }
-    if (path[0] == '\0' || t->local[0] == '\0' || strlen(t->local) >= sizeof absolute ||
+    if (path[0] == '\0') {
+        command_usage("a path is empty: write APP:/PATH; " RSYNC_HINT);
+    }
+    if (t->local[0] == '\0' || strlen(t->local) >= sizeof absolute ||
         (size_t)snprintf(absolute, sizeof absolute, "%s%s", path[0] == '/' ? "" : "/", path) >=
             sizeof absolute) {
         command_usage("a path is empty, or longer than %d bytes", COPY_PATH_SIZE - 1);
@@ -358,6 +363,10 @@ COMMAND_MAIN(command_cp)
     }
     app_argument_find_service(&t.command);
     t.target.process = app_service_take(&t.command, NULL);
-    const int code = exec_target_choose(&t.command, &t.target);
-    return command_end(&t.command, code == EXIT_DONE ? run(&t) : code);
+    int code = exec_target_choose(&t.command, &t.target);
+    code = code == EXIT_DONE ? run(&t) : code;
+    if (code == EXIT_ERROR && command_word_is_reservation(&t.command, t.word)) {
+        command_say(&t.command, RSYNC_HINT);
+    }
+    return command_end(&t.command, code);
 }

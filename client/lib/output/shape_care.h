@@ -9,7 +9,7 @@
 
 enum { CARE_EVENT_TEXT_SIZE = CARE_TEXT_SIZE + 64 };
 
-/* "failed its cleaning; now cleaning: after ana, …", where a script gets only "failed"; "" if the
+/* "failed its cleaning; now cleaning: last used by …", where a script gets only "failed"; "" if the
  * event says nothing of care. Returns `out`. */
 const char *care_event_text(const Fly__V1__Event *event, bool for_script,
                             char out[static CARE_EVENT_TEXT_SIZE]);

@@ -69,7 +69,7 @@ expect_exit 0 flyrpc machines apply "$file" --yes --json
 expect_json '.waiting == 1 and (.waiting_rows | map([.row, .waits_for, .machine])) == [["left", "name", "left"], ["right", "rename", "left"]]'
 finds row_waiting "row left (10.9.0.2) has no machine" || fail "doctor does not name the row"
 expect_exit 75 flyrpc launch --region SIN --cores 1 --memory 1 --where is=left --timeout 2s
-expect_text "$err" "machine left has its name"
+expect_text "$err" "waits until the present machine left is empty"
 expect_exit 2 flyrpc launch --region SIN --cores 1 --memory 1 --where is=nobody
 expect_exit 0 flyrpc machines drain right --json
 expect_json 'length == 3'
