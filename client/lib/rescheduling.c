@@ -4,10 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/holdings.h"
-#include "fly/v1/edge.rpc.h"
+#include "client/lib/moving_room.h"
 #include "proto/base/check.h"
-#include "proto/model/placing_wire.h"
 
 static enum fly_status refuse(struct failure *failure, const char *word, const char *fault,
                               const char *hint)
@@ -146,75 +144,6 @@ static bool settle_time(struct rescheduling *r, struct rescheduling_time time)
     return true;
 }
 
-/* --- the order --- */
-
-static bool is_in_the_way(const Fly__V1__Vm *other, uint32_t clean_s,
-                          const struct placing_spec *spec)
-{
-    const bool is_booking = other->state == FLY__V1__VM_STATE__VM_STATE_BOOKED;
-    const struct placing_booking booking = {(uint32_t)(other->starts_at_ms / 1000),
-                                            (uint32_t)(other->ends_at_ms / 1000), other->missed};
-    const struct placing_holder holder = {
-        .end_ms = holder_end_ms(other->held && other->revoked_by[0] == '\0', other->ends_at_ms,
-                                other->limit_at_ms, spec->now_ms),
-        .whole = true};
-    const struct placing_schedule only = {&holder, !is_booking, &booking, is_booking};
-    const struct placing_machine machine = {.clean_s = clean_s, .schedule = &only};
-
-    return placing_judge(&machine, spec).lacks != 0;
-}
-
-static bool seems_taken(const struct rescheduling *r, struct session *session,
-                        const struct holdings *others, const Fly__V1__Vm *vm)
-{
-    const struct placing_spec spec = {.whole = true,
-                                      .now_ms = session_wall_ms(session),
-                                      .starts_ms = r->starts_ms,
-                                      .until_ms = r->ends_ms,
-                                      .calendar = CALENDAR_LONG};
-    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-
-    request.name_prefix = vm->machine;
-    const Fly__V1__Machine *m = session_call(session, &rpc_edge_machines, &request.base,
-                                             r->timeout_ms, &reply, NULL) == FLY_OK
-                                    ? name_find_machine(vm->machine, &reply)
-                                    : NULL;
-    bool is_taken = m != NULL && (placing_judge_message(m, &spec).lacks & PLACING_CLOSED) != 0;
-
-    for (size_t i = 0; m != NULL && i < others->count && !is_taken; i++) {
-        const Fly__V1__Vm *other = others->items[i].vm;
-        is_taken = strcmp(other->machine, vm->machine) == 0 && strcmp(other->id, vm->id) != 0 &&
-                   is_in_the_way(other, m->clean_s, &spec);
-    }
-    rpc_reply_fini(&reply);
-    return is_taken;
-}
-
-/* The cluster decides each move. Asking first for one that it will refuse keeps the group together,
- * and gets its reasons. */
-static size_t find_doubtful(const struct rescheduling *r, struct session *session)
-{
-    const char **machines = (const char **)calloc(r->count, sizeof *machines);
-    const struct holdings_query query = {HOLDINGS_STARTED | HOLDINGS_BOOKED, .machines = machines,
-                                         .machine_count = r->count, .timeout_ms = r->timeout_ms};
-    struct holdings others = {.count = 0};
-    size_t at = 0;
-
-    FLY_CHECK(machines != NULL);
-    for (size_t i = 0; i < r->count; i++) {
-        machines[i] = r->vms[i]->machine;
-    }
-    (void)holdings_fetch(&others, session, &query);
-    while (at < r->count &&
-           (has_moved(r, r->vms[at]) || !seems_taken(r, session, &others, r->vms[at]))) {
-        at++;
-    }
-    holdings_fini(&others);
-    free((void *)machines);
-    return at < r->count ? at : 0;
-}
-
 /* --- the moves --- */
 
 static enum fly_status move(struct rescheduling *r, struct session *session, size_t index,
@@ -281,16 +210,24 @@ enum fly_status rescheduling_run(struct rescheduling *r, struct session *session
                       "give the ids of those that share a time");
     }
     enum fly_status status = FLY_OK;
-    const size_t first = r->left > 1 ? find_doubtful(r, session) : 0;
+    const struct placing_period period = {.from_ms = r->starts_ms, .until_ms = r->ends_ms};
+    /* Asking first for a move that the cluster will refuse keeps the group together. */
+    const struct moving_room room =
+        r->left > 1 ? moving_room_find(session, r->vms, r->count, period, r->timeout_ms)
+                    : (struct moving_room){.first_taken = 0};
 
     r->replies = calloc(r->count, sizeof *r->replies);
     FLY_CHECK(r->replies != NULL);
     for (size_t i = 0; i < r->count && status == FLY_OK; i++) {
-        const size_t index = (first + i) % r->count;
+        const size_t index = (room.first_taken + i) % r->count;
         status = has_moved(r, r->vms[index]) ? FLY_OK : move(r, session, index, failure);
     }
     if (status != FLY_OK) {
         say_how_far(r, failure);
+    }
+    if (status != FLY_OK && failure->refusal != NULL && r->left == r->count) {
+        failure->refusal->bookable_from_ms = room.later.from_ms;
+        failure->refusal->bookable_until_ms = room.later.until_ms;
     }
     return status;
 }

@@ -111,9 +111,11 @@ int reschedule_fail(struct command *command, const struct rescheduling *r, const
                      : r->is_unknown       ? command_fail_as(command, failure, EXIT_TRY_AGAIN)
                                            : command_fail(command, failure);
     if (refusal != NULL && !command->json) {
+        const struct launching_spec spec = {.starts_ms = r->starts_ms, .count = (uint32_t)r->left};
         const struct free_times times =
-            free_times_of_waiter(command, refusal->obstacles, refusal->n_obstacles,
-                                 &(struct launching_spec){.starts_ms = r->starts_ms}, false);
+            r->left > 1 ? free_times_of_refusal(command, refusal, &spec)
+                        : free_times_of_waiter(command, refusal->obstacles, refusal->n_obstacles,
+                                               &spec, false);
         free_times_say(command, &times);
     }
     if (is_split) {

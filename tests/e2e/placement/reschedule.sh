@@ -75,6 +75,16 @@ expect_exit 2 as ana reschedule class --at "$(at 08:00)"
 all_are 13:00-15:00
 expect_exit 0 flyrpc machines uncordon b1
 
+step "a refused group is offered the first time at which all its machines are free"
+expect_exit 0 as ben reserve a1 --name next --at "$(at 18:00)" --ttl 1h
+expect_exit 2 as ana reschedule class --at "$(at 14:00)" --json
+expect_json ".error | .bookable_from[:16] == \"${day}T19:00\" and .bookable_until[:16] == \"${day}T21:00\""
+expect_exit 2 as ana reschedule class --at "$(at 14:00)"
+grep -q 'use --at ".*19:00" --until ".*21:00"' "$err" || fail "the refusal advises no time for the group"
+expect_exit 0 as ana reschedule class --at "$(at 19:00)"
+expect_exit 0 as ana reschedule class --at "$(at 13:00)"
+expect_exit 0 as ben destroy next --booked
+
 step "a quota stops the move halfway, and a repeat finishes it"
 expect_exit 0 as ana reserve a1 --name early --at "$(at 07:00)" --until 08:30
 expect_exit 0 flyrpc users quota set ana --vms 3
