@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "client/lib/output/exits.h"
 #include "client/lib/output/expected_start.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_obstacles.h"
@@ -116,6 +117,10 @@ json_t *shape_detached(const Fly__V1__DetachedWaiter *w, vm_shaper *vm_json)
                           shape_time_or_null(w->ended_at_ms), "vms", vms, "cancelled_by",
                           shape_text_or_null(w->cancelled_by), "refusal",
                           w->refusal != NULL ? shape_text(w->refusal->message) : json_null()));
+    if (w->refusal != NULL) {
+        (void)json_object_set_new(object, "refusal_reason",
+                                  json_string(reason_name(w->refusal->reason)));
+    }
     if (w->n_obstacles > 0) {
         (void)json_object_set_new(object, "obstacles",
                                   shape_obstacles(w->obstacles, w->n_obstacles));

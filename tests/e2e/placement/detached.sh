@@ -117,7 +117,7 @@ wait_for 60 "the waiters to return" line_is w1 w2 w3
 step "a revoked token ends its wait, and so does a quota that would never allow the reservation"
 expect_exit 0 flyrpc token revoke "$eve"
 wait_for 30 "the refusal" state_is eve w2 failed
-expect_json '.refusal | test("revoked")'
+expect_json '(.refusal | test("revoked")) and .refusal_reason == "TOKEN_INVALID"'
 expect_exit 0 flyrpc users quota set ben --ttl 10m
 wait_for 60 "the refusal by the quota" state_is ben w1 failed
 expect_exit 0 flyrpc users quota set ben --ttl 2h

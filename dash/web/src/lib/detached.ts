@@ -7,6 +7,12 @@ import { waiterOf } from './line'
 /** The most that an edge waits. */
 const WAIT = '24h'
 
+/** The cluster's own sentences for these have a time in UTC. */
+const TOKEN_REFUSALS: Readonly<Record<string, string>> = {
+  TOKEN_EXPIRED: 'the sign-in that made it has expired',
+  TOKEN_INVALID: 'the sign-in that made it is no longer valid',
+}
+
 export interface Detached {
   readonly key: string
   /** "waiting", "reserved", "cancelled", "timed_out" or "failed" */
@@ -55,7 +61,7 @@ function detachedOf(from: Json): Detached {
     noStart,
     untilMs: time(detached, 'until'),
     cancelledBy: text(from, 'cancelled_by'),
-    refusal: text(from, 'refusal'),
+    refusal: TOKEN_REFUSALS[text(from, 'refusal_reason')] ?? text(from, 'refusal'),
     vms: objects(from, 'vms'),
   }
 }
