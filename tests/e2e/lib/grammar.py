@@ -111,7 +111,10 @@ def main():
             expect(answer(spelling) == answer(command), spelling, f"differs from {command}")
     for command in ("regions", "candidates", "launch", "watch", "members"):
         expect(command in commands, command, "is not at the top")
-    for line in run("", "--help").stdout.split("\n\n")[2].splitlines():
+    table = run("", "--help").stdout.split("\n\n")[1].splitlines()[2:]
+    groups = [line for line in table if line.endswith(":")]
+    expect(groups == ["The cluster:", "Sharing machines:", "Apps:"], "--help", f"has the groups {groups}")
+    for line in (line for line in table if line not in groups):
         expect(re.fullmatch(r"  [a-z-]+ +[A-Z].+", line), "--help", f"has no description in: {line}")
     expect(len(nouns) >= 20 and len(commands) >= 150, "--help=all", "leads to too few commands")
     print(*mistakes, f"checked {len(commands)} commands, of which {len(nouns)} are nouns", sep="\n")
