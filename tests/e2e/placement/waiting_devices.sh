@@ -24,7 +24,7 @@ reserve_exits() {
 step "the row of a booked board waits in another region"
 sed -i 's/pi-1,FRA/pi-1,AMS/' "$file"
 expect_exit 0 flyrpc machines apply "$file" --detach --yes
-row_waits() { reserve_exits 75 --region AMS && grep -q "row pi-1 waits" "$err"; }
+row_waits() { reserve_exits 75 --region AMS && grep -q "row pi-1 has a new address or region, and waits" "$err"; }
 wait_for 60 "the waiting row" row_waits
 expect_exit 2 flyrpc reserve --device gpu=5
 
