@@ -54,7 +54,9 @@ try {
   const one = await page(chrome, { width: 390, height: 844, scheme: 'dark' })
   const answers = []
   one.on('dialog', (dialog) => one.wrong.push(`a script ran: ${dialog.message()}`))
-  one.on('response', (response) => response.url().includes('/v1/') && answers.push(response.text().catch(() => '')))
+  // the parser of pasted lines knows no app, and answers with the text of its own request
+  const isOfCluster = (address) => address.includes('/v1/') && !address.endsWith('/v1/variables/parse')
+  one.on('response', (response) => isOfCluster(response.url()) && answers.push(response.text().then((text) => `${response.url()} ${text}`, () => '')))
   const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor({ timeout: 2 * WAIT_MS })
   const press = (selector) => pressAt(one, selector)
   async function look(name) {
@@ -82,7 +84,10 @@ try {
   const opened = execFileSync('flyrpc', ['dash', '--open'], { encoding: 'utf8' }).split('\n').find((line) => line.includes('#code='))
   await one.goto(opened)
   await one.locator('[data-link="live"]').waitFor()
-  check(one.url() === `${url}/`, 'the code is still in the address')
+  check(!one.url().includes('code='), 'the code is still in the address')
+  // the cluster has listed machines, and no app yet
+  await one.waitForURL(`${url}/reservations`)
+  await one.getByRole('link', { name: 'Overview' }).first().click()
 
   step('a pasted Compose file shows its plan, and what the cluster cannot run')
   await press('.verdict a[href="/deploy"]')
@@ -264,7 +269,8 @@ try {
   await shows('[data-trouble]', /volume \S*stock of \S+ has no backup/)
   await shows('[data-app="shop"] [data-traffic]', /\d+ requests.*2\d errors/s)
   await look('overview')
-  check(!(await Promise.all(answers)).join().includes(SECRET), 'the server sent the value of a secret')
+  const leak = (await Promise.all(answers)).find((answer) => answer.includes(SECRET))
+  check(leak === undefined, `the server sent the value of a secret: ${leak}`)
   check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
   check(one.outside.length === 0, `requests to others: ${one.outside.join(' ')}`)
   await one.context().close()
