@@ -124,8 +124,11 @@ static const char *refuse_unset(const struct app_setting *setting, bool is_proje
     if (setting->kept == SETTING_NOT_KEPT) {
         return "later deploys do not keep it";
     }
-    /* --unset command lets a directory's Compose file replace a program with a command. */
-    return is_project && setting->type != SETTING_WORDS ? setting->not_for_compose : NULL;
+    /* --unset command lets a directory's Compose file replace a program with a command, and
+     * --unset private lifts the limits of a project's failed first deploy. */
+    return is_project && setting->type != SETTING_WORDS && strcmp(setting->name, "private") != 0
+               ? setting->not_for_compose
+               : NULL;
 }
 
 static const char *refuse_in_file(const struct app_setting *setting, bool is_project,

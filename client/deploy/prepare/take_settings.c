@@ -434,9 +434,6 @@ void deploy_refuse_settings(const struct deploy *d, enum setting_entry entry, bo
     }
     json_object_foreach(d->inherit.unset, name, unused)
     {
-        if (entry == SETTING_IN_DEPLOY && strcmp(name, "private") == 0) {
-            continue; /* a project's failed first deploy has limits too */
-        }
         refuse_setting("--unset ", app_setting_named(name),
                        entry == SETTING_IN_DEPLOY ? SETTING_IN_UNSET : entry, is_project);
     }
