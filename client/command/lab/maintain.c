@@ -240,7 +240,7 @@ COMMAND_MAIN(command_machines_maintain)
     const struct command_spec spec = {
         .name = "flyrpc machines maintain",
         .args_doc = "[MACHINE...]",
-        .doc = "Books listed machines for a maintenance, whoever has them.\v"
+        .doc = "Books listed machines for a maintenance, even if they are reserved.\v"
                "It shows its plan, and asks. It then shortens the reservations that would last too "
                "long, cancels the overlapping bookings, and tells their owners. Repeating it is "
                "safe. 'flyrpc destroy NAME' ends the maintenance, and restores nothing. This needs "

@@ -80,7 +80,7 @@ static void list_holdings(struct task *task, struct session *session)
     struct holdings holdings = {.count = 0};
     const enum fly_status status = holdings_fetch(&holdings, session, &query);
 
-    /* What is known still helps while the line or a slice cannot be asked. */
+    /* What is known still helps while the line or a slice does not answer. */
     if (status == FLY_OK || (status == FLY_UNAVAILABLE && holdings.incomplete != query.kinds)) {
         task->status = FLY_OK;
         reading->result = holdings_json(&holdings);
