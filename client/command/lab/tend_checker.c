@@ -136,8 +136,9 @@ static void report(struct checker *c)
     }
 }
 
-static void run_round(struct checker *c)
+static void run_round(void *user)
 {
+    struct checker *c = user;
     struct command *command = &c->tend->command;
 
     (void)command_reread_token(command);
@@ -159,14 +160,6 @@ static void run_round(struct checker *c)
 void tend_checker_run(struct tend *tend, int socket)
 {
     struct checker c = {.tend = tend};
-    char start = 0;
 
-    if (recv(socket, &start, 1, 0) != 1) {
-        return;
-    }
-    tend->command.json = false; /* a failed call must not put an error among the events */
-    for (int64_t due_ms = 0; !tend_stops(tend, due_ms - fly_clock_boot_ms());) {
-        due_ms = fly_clock_boot_ms() + tend->every_ms;
-        run_round(&c);
-    }
+    tend_repeat(tend, socket, run_round, &c);
 }

@@ -149,8 +149,9 @@ static bool cluster_allows(struct idler *d)
     return allows;
 }
 
-static void run_round(struct idler *d)
+static void run_round(void *user)
 {
+    struct idler *d = user;
     struct tend *tend = d->tend;
     const struct probe_method method = {
         .command = tend->idle, .timeout_ms = tend->check.timeout_ms, .jobs = tend->jobs};
@@ -170,14 +171,6 @@ static void run_round(struct idler *d)
 void tend_idler_run(struct tend *tend, int socket)
 {
     struct idler d = {.tend = tend};
-    char start = 0;
 
-    if (recv(socket, &start, 1, 0) != 1) {
-        return;
-    }
-    tend->command.json = false; /* a failed call must not put an error among the events */
-    for (int64_t due_ms = 0; !tend_stops(tend, due_ms - fly_clock_boot_ms());) {
-        due_ms = fly_clock_boot_ms() + tend->every_ms;
-        run_round(&d);
-    }
+    tend_repeat(tend, socket, run_round, &d);
 }

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "client/cli/print.h"
@@ -61,6 +62,20 @@ bool tend_stops(const struct tend *tend, int64_t within_ms)
     struct pollfd lifeline = {.fd = tend->lifeline, .events = POLLIN};
 
     return poll(&lifeline, 1, within_ms > 0 ? (int)within_ms : 0) > 0;
+}
+
+void tend_repeat(struct tend *tend, int socket, void (*run_round)(void *user), void *user)
+{
+    char start = 0;
+
+    if (recv(socket, &start, 1, 0) != 1) {
+        return;
+    }
+    tend->command.json = false; /* a failed call must not put an error among the events */
+    for (int64_t due_ms = 0; !tend_stops(tend, due_ms - fly_clock_boot_ms());) {
+        due_ms = fly_clock_boot_ms() + tend->every_ms;
+        run_round(user);
+    }
 }
 
 void tend_log(const struct tend *tend, const char *event, const char *machine, const char *detail)

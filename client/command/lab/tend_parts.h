@@ -71,6 +71,8 @@ bool tend_find_edge(struct tend *tend);
 pid_t tend_fork(struct tend *tend);
 /* Returns whether the lifeline closes within this time. */
 bool tend_stops(const struct tend *tend, int64_t within_ms);
+/* Waits for a byte on the socket, and then runs a round every `every_ms` until tend stops. */
+void tend_repeat(struct tend *tend, int socket, void (*run_round)(void *user), void *user);
 /* One line on stdout. `machine` and `detail` may be empty. */
 void tend_log(const struct tend *tend, const char *event, const char *machine, const char *detail);
 /* Writes the end of a failed check's output to stderr, as no event has it. */
