@@ -51,7 +51,7 @@ on_board 1 rm /etc/ssh/sshd_config.d/00-other.conf
 step "only the holder gets in, also after others' refused logins, and cannot leave a job"
 expect_exit 0 setup --shared lab --machine=rig-01 ana.pub
 expect_equal "$(on_board 1 grep -v PerSourcePenalties /etc/ssh/sshd_config.d/flylight.conf)" \
-    "$(sed -n '/flylight.conf <</,/^EOF/{//!p}' "$root/docs/guides/LAB.md")" "the file that the guide shows"
+    "$(sed -n '/flylight.conf <</,/^EOF/{//!p}' "$root/docs/reference/TENDING.md")" "the file that the manual shows"
 on_board 1 sh -c 'echo PATIENCE_S=20 >>/etc/flylight/ssh-gate.conf'
 expect_exit 0 setup ben.pub
 expect_equal "$(on_board 1 cat /etc/flylight/ssh-gate.conf /etc/at.deny /etc/cron.deny | xargs)" \
