@@ -239,7 +239,7 @@ static int keep(struct command *command, const struct invite *invite, const stru
     } else {
         command_put_line("signed in", invite->subject);
         command_put_line("context", name);
-        command_put_line("next", "flyrpc deploy DIRECTORY");
+        command_put_line("next", "flyrpc reserve MACHINE, or flyrpc deploy DIRECTORY");
     }
     command_warn_of_overrides(command, name);
     return EXIT_DONE;
