@@ -6,10 +6,22 @@
 
 #include "node/inventory/inventory_columns.h"
 #include "proto/base/append.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/teams.h"
 
 enum { OPENED_NAMED = 8 };
+
+const struct inventory_machine *column_rules_row_of(const struct catalog_machine *m,
+                                                    struct inventory_machine *out)
+{
+    *out = (struct inventory_machine){
+        .cores = m->cores, .memory_bytes = m->memory_bytes, .clean_s = m->care->clean_s};
+    (void)devices_format(&m->devices, out->devices);
+    (void)teams_of_labels(m->labels, out->teams);
+    (void)fly_copy_string(out->labels, sizeof out->labels, labels_without_teams(m->labels));
+    return out;
+}
 
 /* What the row's machine has now. The catalog knows those that come from a peer's own file, or from
  * a stored file that is damaged. NULL: the machine is new. */
@@ -22,10 +34,7 @@ static const struct inventory_machine *present_row(const struct file_change *cha
         catalog_machine_lookup(change->catalog, change->next->machines[index].name, &m) == 0) {
         return change->before[index];
     }
-    *memory = (struct inventory_machine){.clean_s = m.care->clean_s};
-    (void)devices_format(&m.devices, memory->devices);
-    (void)teams_of_labels(m.labels, memory->teams);
-    return memory;
+    return column_rules_row_of(&m, memory);
 }
 
 static int compare_with_name(const void *name, const void *row)

@@ -13,6 +13,10 @@ struct file_change {
     const struct inventory_machine *const *before; /* for each new row; NULL: it is added */
 };
 
+/* The size, labels, devices, cleaning time and teams of a machine without a stored row. Returns
+ * `out`. */
+const struct inventory_machine *column_rules_row_of(const struct catalog_machine *m,
+                                                    struct inventory_machine *out);
 /* Refuses a file that would drop a protected value, and lists its bad rows. The rows of a backup
  * get those values instead. */
 enum fly_status column_rules_check(const struct file_change *change, struct fly_error *error);

@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/inventory/inventory_columns.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
 #include "proto/base/time.h"
+#include "proto/model/teams.h"
 
 struct address_search {
     const char *region; /* NULL: any */
@@ -86,35 +88,65 @@ static void warn_of_defaults(struct inventory *next, size_t count)
                    count == 1 ? " gets" : "s get", values + strlen(", "));
 }
 
-void file_defaults_keep_sizes(const struct file_change *change)
+/* The allocated parts belong to the sizes. Only addresses must always be listed. */
+static uint32_t kept_columns(const struct inventory *next)
+{
+    const uint32_t all = COLUMN_BIT(COLUMN_LABELS) | COLUMN_BIT(COLUMN_DEVICES) |
+                         COLUMN_BIT(COLUMN_CLEAN) | COLUMN_BIT(COLUMN_TEAMS) |
+                         COLUMN_BIT(COLUMN_STATUS) |
+                         (next->lacks_cores ? COLUMN_BIT(COLUMN_CORES_ALLOCATED) : 0) |
+                         (next->lacks_memory ? COLUMN_BIT(COLUMN_MEMORY_ALLOCATED) : 0);
+
+    return all & ~next->columns;
+}
+
+static void keep_row(const struct inventory *next, struct inventory_machine *row,
+                     const struct inventory_machine *old)
+{
+    const uint32_t kept = kept_columns(next);
+
+    row->cores = next->lacks_cores ? old->cores : row->cores;
+    row->memory_bytes = next->lacks_memory ? old->memory_bytes : row->memory_bytes;
+    for (enum column_id id = 0; id < COLUMN_COUNT; id++) {
+        if ((kept & COLUMN_BIT(id)) != 0) {
+            column_copy(&machine_columns[id], row, old);
+        }
+    }
+    row->untold &= ~kept;
+}
+
+enum fly_status file_defaults_keep_values(const struct file_change *change, struct fly_error *error)
 {
     struct inventory *next = change->next;
     size_t new_count = 0;
 
     if (!next->lacks_region && !next->lacks_cores && !next->lacks_memory) {
-        return;
+        return FLY_OK;
     }
     for (size_t i = 0; i < next->machine_count; i++) {
         struct inventory_machine *row = &next->machines[i];
         const struct inventory_machine *old = change->before[i];
+        struct inventory_machine memory;
         struct catalog_machine m;
+        char both[FLY_MACHINE_LABELS_SIZE];
 
         if (old == NULL && !find_machine(change->catalog, row, row->region, &m)) {
             new_count++;
             continue;
         }
-        /* The allocated parts have columns of their own, whose erasure needs a confirmation. */
-        if (next->lacks_cores) {
-            row->cores = old != NULL ? old->cores + old->cores_reserved : m.cores;
-            row->cores_reserved = 0;
-        }
-        if (next->lacks_memory) {
-            row->memory_bytes =
-                old != NULL ? old->memory_bytes + old->memory_reserved_bytes : m.memory_bytes;
-            row->memory_reserved_bytes = 0;
+        keep_row(next, row, old != NULL ? old : column_rules_row_of(&m, &memory));
+        if (!labels_with_teams(row->teams, row->labels, both)) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "%.100s:%u: the teams and labels of machine %s are too long "
+                                 "together: list both columns, and shorten one",
+                                 next->file, row->line, row->name);
         }
     }
+    /* Beside cleaned or guarded machines, the file must say whether a new one is so too. */
     if (new_count > 0) {
         warn_of_defaults(next, new_count);
+    } else {
+        next->columns |= kept_columns(next);
     }
+    return FLY_OK;
 }

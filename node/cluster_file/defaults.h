@@ -2,7 +2,7 @@
  * defaults - a file without the columns for regions, cores or memory.
  *
  * The reader has given each row the defaults. Only new machines get those: a shorter sheet must
- * neither move nor shrink a machine that exists.
+ * neither move nor shrink a machine that exists, nor erase the optional columns that it lacks.
  */
 #ifndef FLY_NODE_CLUSTER_FILE_DEFAULTS_H
 #define FLY_NODE_CLUSTER_FILE_DEFAULTS_H
@@ -13,6 +13,7 @@
 void file_defaults_keep_regions(const struct cluster_file *stored, const struct catalog *catalog,
                                 struct inventory *next);
 /* Also adds a warning that says what the new machines get. */
-void file_defaults_keep_sizes(const struct file_change *change);
+enum fly_status file_defaults_keep_values(const struct file_change *change,
+                                          struct fly_error *error);
 
 #endif

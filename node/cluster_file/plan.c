@@ -219,8 +219,8 @@ enum fly_status file_plan(const struct cluster_file *stored, const struct catalo
         }
     }
     next->machine_count = count;
-    file_defaults_keep_sizes(&change);
-    if (column_rules_check(&change, error) != FLY_OK) {
+    if (file_defaults_keep_values(&change, error) != FLY_OK ||
+        column_rules_check(&change, error) != FLY_OK) {
         return error->status;
     }
     reply->machines = (uint32_t)count;

@@ -364,6 +364,10 @@ static enum fly_status take_header(void *user, struct csv_table *table)
     inventory->lacks_region = !csv_has(table, REGION) && inventory->default_region[0] == '\0';
     inventory->lacks_cores = !csv_has(table, CORES);
     inventory->lacks_memory = !csv_has(table, sizes_memory_slot(table));
+    /* With names, the cluster's file needs none of the other columns. */
+    if (inventory->for_cluster && !has_names && inventory->lacks_cores && inventory->lacks_memory) {
+        return csv_refuse_row(table, "column 'name' is missing");
+    }
     if (inventory->lacks_region && !has_defaults) {
         return csv_refuse_row(table, "column 'region' is missing%s",
                               inventory->for_cluster ? ", and no region was given" : "");

@@ -39,9 +39,29 @@ machines_become "board SIN 4 8" "consumer LAN 1 2" "gpu FRA 32 512" "new LAN 1 4
 
 step "no default stands in for a cell, a name, or the total of an allocated part"
 apply 64 --yes name,address,cores gpu,10.0.1.9,
-apply 64 --yes address 10.0.1.9
+apply 64 --yes board,address gpu,10.0.1.9
+expect_text "$err" "column 'name' is missing"
 apply 64 --yes name,address,cores_allocated gpu,10.0.1.9,2
 expect_text "$err" "column 'cores' is missing"
 apply 64 --yes name,address gpu,10.0.1.9 board,10.0.1.9
 expect_text "$err" "is already on line 2"
+
+step "a short sheet keeps the optional columns that it lacks, also as a spreadsheet saves it"
+apply 0 --yes name,region,address,cores,cores_allocated,memory_gb,labels,devices,clean,teams,status \
+    'gpu,FRA,10.0.1.9,32,2,512,rack=3,gpu=[0 1 3],10m,ml,up' board,SIN,10.0.2.1,4,0,8,,,,,down
+full=$(flyrpc machines export)
+apply 0 --yes $'\xef\xbb\xbfName;Address\r' $'gpu;10.0.1.9\r' $'board;10.0.2.1\r'
+expect_equal "$(flyrpc machines export)" "$full" "the rows"
+apply 0 --json name,address,labels trainer,10.0.1.9,rack=4 board,10.0.2.1,
+expect_equal "$(flyrpc machines export)" "$(sed 's/^gpu,/trainer,/; s/rack=3/rack=4/' <<<"$full")" "the changed rows"
+apply 64 --yes name,address,labels "trainer,10.0.1.9,$(printf 'key%d=%026d ' {1..7}{,})key8=$(printf %025d 0)" board,10.0.2.1,
+expect_text "$err" "too long together"
+
+step "it must say whether a new machine is cleaned, and who may use it"
+apply 64 --yes name,address trainer,10.0.1.9 board,10.0.2.1 pi,10.0.2.2
+expect_text "$err" "column 'clean' is missing"
+apply 64 --yes name,address,clean trainer,10.0.1.9,10m board,10.0.2.1, pi,10.0.2.2,5m
+expect_text "$err" "column 'teams' is missing"
+apply 0 --json name,address,clean,teams trainer,10.0.1.9,10m,ml board,10.0.2.1,, pi,10.0.2.2,5m,
+expect_json '[.added, .changed, .removed] == [1, 0, 0]'
 stop_node p1
