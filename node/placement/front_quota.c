@@ -207,6 +207,9 @@ static bool allow(struct front_quota *q, struct waiting *w)
     const bool has_whole = add_unit(&each, spec);
 
     spec->max_ttl_s = workload_given(&spec->workload) ? 0 : q->quota.ttl_s;
+    if (spec->succession.end_ms == front_times_end_ms(q->uses.front, spec)) {
+        spec->succession.counted_until_s = (uint32_t)((spec->succession.end_ms + 999) / 1000);
+    }
     struct quota_use used = counted_during(q, spec);
     (void)quota_add(&used, &q->given);
     const uint32_t count = quota_fitting(&q->quota, &used, &each, wanted);

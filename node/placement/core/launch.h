@@ -122,8 +122,9 @@ enum succession_lack {
 struct launch_succession {
     bool is_asked;
     enum succession_lack lack;
-    bool is_within; /* a move needs no time that its booking did not have */
-    int64_t end_ms; /* wall: a hand-over lasts no longer; 0: any */
+    bool is_within;           /* a move needs no time that its booking did not have */
+    int64_t end_ms;           /* wall: a hand-over lasts no longer; 0: any */
+    uint32_t counted_until_s; /* not 0: a quota has relied on that end, so no extension counts */
 };
 
 struct launch_spec {

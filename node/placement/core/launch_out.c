@@ -62,6 +62,11 @@ static void fill_spec(const struct launch *l, struct owner_call *c)
     c->workload = l->spec.workload;
     c->ttl_s = l->spec.ttl_s != 0 ? l->spec.ttl_s : l->spec.max_ttl_s;
     c->terms = l->spec.terms;
+    if (l->spec.succession.counted_until_s != 0) {
+        c->terms.reserved = true;
+        c->terms.until_s = l->spec.succession.counted_until_s;
+        c->ttl_s = c->ttl_s != 0 ? c->ttl_s : 1; /* a call with an end needs one, and ignores it */
+    }
     c->largest = l->spec.largest;
     c->packing = l->spec.packing;
     c->purpose = l->spec.purpose;

@@ -222,3 +222,22 @@ expect_text "$err" "cancelled cy's offer to take over"
 expect_exit 0 flyrpc list --booked --json
 expect_json 'all(.guests == null)'
 refused ana 1 "cy was removed" allow class cy
+
+step "an extension during a take does not carry the recipient beyond the quota"
+tokens[dee]=$(user_token dee)
+expect_exit 0 flyrpc users quota set dee --vms 1
+does dee reserve spare --at +3h --until +1h
+does ana status job
+given=$vm
+does ana give "$given" dee
+freeze b # the take waits for that peer's count
+FLYRPC_TOKEN=${tokens[dee]} flyrpc reserve --take "${near[1]}" --json >"$tmp/take" &
+taker=$!
+sleep 0.2
+run flyrpc extend "$given" 8h
+thaw b
+if wait "$taker"; then # otherwise the extension came first
+    vm_is "$(jq -r .id "$tmp/take")" ".ends_at < \"$(date -u -d '+2 hours' +%FT%T)\""
+else
+    expect_text "$tmp/take" QUOTA
+fi
