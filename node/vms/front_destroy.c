@@ -44,9 +44,10 @@ void front_change_begin(struct front *f, struct rpc_call *call, struct owner_cal
     }
 }
 
-static bool needs_ownership(const struct front *f, const struct fly_workload *workload)
+static bool needs_ownership(const struct front *f, const struct fly_workload *workload,
+                            bool is_maintenance)
 {
-    return workload_given(workload) || front_only_owners_destroy(f);
+    return workload_given(workload) || is_maintenance || front_only_owners_destroy(f);
 }
 
 bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owner *owner,
@@ -54,8 +55,9 @@ bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owne
 {
     const struct slice_state *s = owner_state(owner);
     const uint32_t slot = slice_vm_find(s, vm);
+    const struct slice_record *r = slice_record_at(s, slot);
 
-    return slot == SLICE_NONE || !needs_ownership(f, &slice_record_at(s, slot)->workload) ||
+    return slot == SLICE_NONE || !needs_ownership(f, &r->workload, r->tenure.maintenance) ||
            front_owns_vm(call, owner, user, vm);
 }
 
@@ -78,7 +80,7 @@ static void destroy_found(struct front *f, const struct front_request *in, const
     const Fly__V1__DestroyRequest *q = (const Fly__V1__DestroyRequest *)rpc_call_request(in->call);
     const bool releases = q->force && vm->held;
 
-    if (releases || needs_ownership(f, &vm->workload)
+    if (releases || needs_ownership(f, &vm->workload, vm->maintenance)
             ? front_may_use(in, vm)
             : front_may_be_in(in->call, in->user, vm->region)) {
         front_destroy_begin(f, in->call, vm->id, releases, in->now);

@@ -207,6 +207,9 @@ expect_exit 1 flyrpc give "${id[repair]}" ana
 expect_exit 1 flyrpc reschedule "${id[tomorrow]}" --at +2d
 expect_exit 0 flyrpc allow "${id[repair]}" ana
 as ana expect_exit 77 flyrpc extend "${id[repair]}" 2h
+expect_exit 0 flyrpc cluster destroy-policy everyone
+for which in repair tomorrow; do as ana expect_exit 77 flyrpc destroy "${id[$which]}" --yes; done
+expect_exit 0 flyrpc cluster destroy-policy owner
 tokens[demoted]=$(user_token admin regions,launch,read,destroy)
 as demoted expect_exit 77 flyrpc extend "${id[repair]}" 2h
 expect_exit 0 flyrpc extend "${id[repair]}" 2h

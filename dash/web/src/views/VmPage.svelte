@@ -82,7 +82,7 @@
       void policy.refresh()
     }
   })
-  const mayEnd = $derived(!isOthers || policy.value?.destroy_policy === 'everyone')
+  const mayEnd = $derived(!isOthers || (policy.value?.destroy_policy === 'everyone' && vm?.terms?.maintenance !== true))
 
   // answers may overtake each other: only that to the last question counts
   let asked = 0
