@@ -124,7 +124,9 @@ static Fly__V1__TeamChange **list_notes(const struct token_book *book, enum toke
             Fly__V1__TeamChange *change = pool_message(pool, &fly__v1__team_change__descriptor);
             change->time_ms = note->set_ms;
             change->by = pool_text(pool, note->subject);
-            change->removed = m.has_left;
+            change->removed =
+                m.has_left || (kind == TOKEN_NOTE_TEAMS &&
+                               membership_is_of_former_user(book, m.user, note->set_ms));
             change->user = pool_text(pool, m.user);
             change->team = pool_text(pool, m.team);
             all[(*count)++] = change;
@@ -202,7 +204,8 @@ static bool plan_restore(const struct front *f, const Fly__V1__ChangeTeamRequest
                           i + 1);
         }
         if (!membership_is_known(book, m->user, m->team) &&
-            !token_book_has_removed(book, m->user)) {
+            !token_book_has_removed(book, m->user) &&
+            !membership_is_of_former_user(book, m->user, m->time_ms)) {
             append(c, membership_note(book, m->user, m->team, m->removed, m->by, m->time_ms));
             c->new_pairs++;
         }

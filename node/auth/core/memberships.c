@@ -26,6 +26,19 @@ static const char *value_of(const char *user, const char *team, char out[static 
     return out;
 }
 
+/* The user's last removal that an invite has ended; 0: there is none. */
+static int64_t former_user_until_ms(const struct token_book *book, const char *user)
+{
+    const struct token_note *note = token_book_find(book, TOKEN_NOTE_SUBJECT, user);
+
+    return note != NULL ? note->ended_removal_ms : 0;
+}
+
+bool membership_is_of_former_user(const struct token_book *book, const char *user, int64_t set_ms)
+{
+    return set_ms <= former_user_until_ms(book, user);
+}
+
 struct token_note membership_note(const struct token_book *book, const char *user, const char *team,
                                   bool has_left, const char *by, int64_t wall_ms)
 {
@@ -34,6 +47,9 @@ struct token_note membership_note(const struct token_book *book, const char *use
         token_book_find(book, note.kind, value_of(user, team, note.value));
 
     note.set_ms = before != NULL && before->set_ms >= wall_ms ? before->set_ms + 1 : wall_ms;
+    if (membership_is_of_former_user(book, user, note.set_ms)) {
+        note.set_ms = former_user_until_ms(book, user) + 1;
+    }
     /* Of two notes of one moment the greater setting wins, which is the one with a minus. */
     note.setting_size = (uint8_t)snprintf((char *)note.setting, sizeof note.setting,
                                           "%c%.63s %.63s", has_left ? '-' : '+', user, team);
@@ -77,7 +93,7 @@ char *memberships_of(const struct token_book *book, const char *user,
     struct index_cursor at = token_book_search_group(book, group);
     for (const struct token_note *note; (note = token_book_next(book, &at)) != NULL;) {
         if (note->kind == TOKEN_NOTE_TEAMS && membership_read(note, &m) && !m.has_left &&
-            strcmp(m.user, user) == 0) {
+            strcmp(m.user, user) == 0 && !membership_is_of_former_user(book, user, note->set_ms)) {
             (void)teams_add(out, m.team);
         }
     }

@@ -23,6 +23,9 @@ struct token_note membership_note(const struct token_book *book, const char *use
                                   bool has_left, const char *by, int64_t wall_ms);
 /* Reads a note of one of the two kinds about teams. False: it makes no sense. */
 bool membership_read(const struct token_note *note, struct membership *out);
+/* Whether a change of that time was for an earlier user of the name, who was removed. Such a note
+ * can come from an edge that was cut off, or from a backup, and gives no team. */
+bool membership_is_of_former_user(const struct token_book *book, const char *user, int64_t set_ms);
 /* Whether the user has ever joined or left the team. */
 bool membership_is_known(const struct token_book *book, const char *user, const char *team);
 /* The teams that the notes give the user, who may have been removed since. Returns `out`. */

@@ -69,9 +69,33 @@ static void test_no_change_undoes_a_removal(void **state)
     free(b);
 }
 
+static void test_a_name_that_is_invited_again_gets_no_earlier_team(void **state)
+{
+    struct token_book *a = make(1);
+    struct token_book *cut_off = make(2);
+    const struct token_note invited_again = {.kind = TOKEN_NOTE_SUBJECT,
+                                             .value = "ana",
+                                             .expires_ms = 9000,
+                                             .revoked_ms = 200,
+                                             .removed_ms = 200,
+                                             .ended_removal_ms = 200};
+
+    (void)state;
+    change(cut_off, "ana", "fw", false, 100);
+    assert_true(token_book_merge(a, &invited_again, NULL));
+    expect_agreement(a, cut_off, "");
+
+    change(a, "ana", "fw", false, 150); /* by a clock that is behind */
+    expect_agreement(a, cut_off, "fw");
+    free(a);
+    free(cut_off);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_no_change_undoes_a_removal)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_change_undoes_a_removal),
+        cmocka_unit_test(test_a_name_that_is_invited_again_gets_no_earlier_team)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
