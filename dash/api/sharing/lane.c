@@ -56,11 +56,29 @@ static struct placing_spec spec_of(const struct lane_view *view)
                                  .calendar = view->is_admin ? CALENDAR_ADMIN : CALENDAR_LONG};
 }
 
+/* The latest end that delays no waiter. */
+static int64_t unawaited_until_ms(const struct placing_machine *m, const struct lane_view *view)
+{
+    const json_t *start = json_object_get(view->awaited, m->name);
+
+    return start != NULL
+               ? (json_integer_value(start) - booking_ms(m->clean_s)) / MINUTE_MS * MINUTE_MS
+               : STAY_ENDLESS;
+}
+
+static struct placing_spec spec_on(const struct placing_machine *m, const struct lane_view *view)
+{
+    struct placing_spec spec = spec_of(view);
+
+    spec.is_behind = unawaited_until_ms(m, view) < spec.until_ms;
+    return spec;
+}
+
 enum lane_room lane_room(const struct machine_page_row *row, const struct lane_view *view)
 {
     const struct placing_machine machine = describe(row);
     const struct device_kind *kinds = row->devices.kinds;
-    struct placing_spec spec = spec_of(view);
+    struct placing_spec spec = spec_on(&machine, view);
 
     if (placing_judge(&machine, &spec).lacks == 0) {
         return LANE_FREE;
@@ -153,8 +171,9 @@ static void put_end(struct json_out *out, const char *key, int64_t ms)
 
 static void put_verdict(struct json_out *out, struct lane *lane, const struct lane_view *view)
 {
-    const struct placing_spec spec = spec_of(view);
+    const struct placing_spec spec = spec_on(&lane->machine, view);
     const struct placing_verdict v = judge(lane, &spec);
+    const int64_t unawaited_ms = unawaited_until_ms(&lane->machine, view);
 
     json_out_array(out, "why_not");
     for (enum placing_lack lack = 0; lack < PLACING_LACKS; lack++) {
@@ -163,7 +182,8 @@ static void put_verdict(struct json_out *out, struct lane *lane, const struct la
         }
     }
     json_out_close(out);
-    put_end(out, "free_until", v.until_ms);
+    put_end(out, "free_until",
+            v.until_ms != 0 && unawaited_ms < v.until_ms ? unawaited_ms : v.until_ms);
     put_end(out, "free_from", v.lacks != 0 ? v.from_ms : 0);
 }
 

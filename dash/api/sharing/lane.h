@@ -12,6 +12,7 @@ struct lane_view {
     int64_t now_ms;
     int64_t since_ms; /* these two: of the bookings and gaps to write */
     int64_t until_ms;
+    json_t *awaited; /* from awaited_fetch; may be NULL */
 };
 
 enum lane_room {

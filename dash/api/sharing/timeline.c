@@ -10,6 +10,7 @@
 #include "client/lib/output/shape.h"
 #include "dash/api/machine_search.h"
 #include "dash/api/reading.h"
+#include "dash/api/sharing/awaited.h"
 #include "dash/api/sharing/holdings.h"
 #include "dash/api/sharing/lane.h"
 #include "dash/api/sharing_routes.h"
@@ -39,6 +40,7 @@ struct timeline {
     bool is_trimmed;               /* the first `limit` are sorted */
     uint32_t rooms[LANE_FREE + 1]; /* of all machines that the search finds */
     uint32_t matching;             /* those of them that the other filters leave */
+    json_t *with_room;             /* names, until the line has been asked about them */
     char *text;
 };
 
@@ -169,6 +171,10 @@ static void consider(struct timeline *t, const struct dash_state *state, uint32_
     const enum lane_room room = lane_room(row, &t->view);
 
     t->rooms[room]++;
+    if (room != LANE_TAKEN && t->view.awaited == NULL &&
+        json_array_size(t->with_room) < AWAITED_MACHINES_MAX) {
+        (void)json_array_append_new(t->with_room, json_string(row->machine.name));
+    }
     if ((t->show[0] != '\0' && (strcmp(t->show, "taken") == 0) != (room == LANE_TAKEN)) ||
         (t->bookable != NULL && !is_bookable(t, row->machine.name))) {
         return;
@@ -180,14 +186,11 @@ static void consider(struct timeline *t, const struct dash_state *state, uint32_
     }
 }
 
-static void choose(struct timeline *t, struct dash_state *state)
+static void scan(struct timeline *t, struct dash_state *state)
 {
-    t->page.rows = reallocarray(NULL, 2 * (size_t)t->limit, sizeof *t->page.rows);
-    t->best = (struct machine_page_row **)calloc(2 * (size_t)t->limit, sizeof(void *));
-    FLY_CHECK(t->page.rows != NULL && t->best != NULL);
-    for (uint32_t i = 0; i < 2 * t->limit; i++) {
-        t->best[i] = &t->page.rows[i];
-    }
+    memset(t->rooms, 0, sizeof t->rooms);
+    t->count = t->matching = 0;
+    t->is_trimmed = false;
     for (uint32_t at = 0, end = 1; at < end; dash_state_give_way(state)) {
         (void)pthread_mutex_lock(&state->lock);
         end = picture_count(state->picture);
@@ -197,6 +200,22 @@ static void choose(struct timeline *t, struct dash_state *state)
         (void)pthread_mutex_unlock(&state->lock);
     }
     trim(t);
+}
+
+static void choose(struct timeline *t, struct dash_state *state, struct session *session)
+{
+    t->page.rows = reallocarray(NULL, 2 * (size_t)t->limit, sizeof *t->page.rows);
+    t->best = (struct machine_page_row **)calloc(2 * (size_t)t->limit, sizeof(void *));
+    FLY_CHECK(t->page.rows != NULL && t->best != NULL);
+    for (uint32_t i = 0; i < 2 * t->limit; i++) {
+        t->best[i] = &t->page.rows[i];
+    }
+    t->with_room = json_array();
+    scan(t, state);
+    t->view.awaited = awaited_fetch(session, t->with_room);
+    if (json_object_size(t->view.awaited) > 0) {
+        scan(t, state);
+    }
 }
 
 /* --- the answer --- */
@@ -266,7 +285,7 @@ static void run(struct task *task, struct session *session)
     if (fetch_teams(task, session, t) && fetch_hosts(task, session, t) &&
         (t->starts_ms == 0 || fetch_bookable(task, session, t))) {
         t->view.now_ms = fly_clock_wall_ms();
-        choose(t, task->api->state);
+        choose(t, task->api->state, session);
         fill_lanes(task, session, t);
     }
 }
@@ -285,6 +304,8 @@ static void on_ended(struct task *task)
     }
     holders_fini(&t->search.holders);
     holdings_fini(&t->on_hosts);
+    json_decref(t->with_room);
+    json_decref(t->view.awaited);
     free(t->page.hosts);
     free(t->page.rows);
     free((void *)t->best);

@@ -48,6 +48,23 @@ expect_json '.lanes[2] | .why_not == ["in_use"] and .free_from == null and .gaps
 lists show=free gpu-1,pi-2,pi-10 || fail "free machines"
 lists show=taken pi-9 || fail "taken machines"
 
+step "a machine that a waiter needs is free only until that waiter's start"
+flyrpc reserve pi-2 pi-9 --ttl 1h --wait-for-room 10m 2>/dev/null &
+waiter=$!
+wait_for 30 "the waiter" has search=pi-2 '.free == 0 and .lanes[0].why_not == ["earlier_waiters"]'
+expect_exit 2 as_ana flyrpc reserve pi-2 --ttl 1m
+lists show=free gpu-1,pi-10 || fail "free machines beside a waiter"
+kill "$waiter"
+wait "$waiter" || true
+flyrpc reserve pi-2 gpu-1 --ttl 1h --wait-for-room 2h 2>/dev/null &
+waiter=$!
+wait_for 30 "the waiter's plan" has search=pi-2 '.free == 1 and .lanes[0].free_until != null'
+expect_exit 0 as_ana flyrpc reserve pi-2 --until "$(json_get '.lanes[0].free_until')"
+expect_exit 0 as_ana flyrpc destroy pi-2 --yes
+kill "$waiter"
+wait "$waiter" || true
+wait_for 30 "an empty line" has search=pi-2 '.free == 1 and .lanes[0].free_until == null'
+
 step "gaps leave room for cleanings, and each can be booked"
 expect_exit 0 as_ana flyrpc reserve pi-10 --name demo --at "$(at 14:00)" --until "$(at 15:00)"
 expect_exit 0 flyrpc reserve pi-10 --at "$(at 17:00)" --until "$(at 18:00)"

@@ -12,7 +12,7 @@ const WAITERS_NAMED = 3
 const SAME_END_MS = 60_000
 
 /** The first that applies counts. */
-const CLOSED = [['unreachable', 'unreachable'], ['team', 'only for its team'], ['cordoned', 'cordoned'], ['down', 'down'], ['cleaning', 'cleaning'], ['host', 'only in shares']] as const
+const CLOSED = [['unreachable', 'unreachable'], ['team', 'only for its team'], ['cordoned', 'cordoned'], ['down', 'down'], ['cleaning', 'cleaning'], ['host', 'only in shares'], ['earlier_waiters', 'others wait for it']] as const
 
 /** When the whole machine is free. */
 export function freeText({ whyNot, freeFromMs, holders, machine }: Lane, now: number): string {
