@@ -6,7 +6,7 @@ import { ApiError, vmOf, type Json } from '../src/lib/api'
 import type { Notice } from '../src/lib/detached'
 import { causeText } from '../src/lib/ends'
 import { refusalText } from '../src/lib/refusal'
-import { noTimeText, offersFor } from '../src/plan/offers'
+import { laterShareText, noTimeText, offersFor } from '../src/plan/offers'
 import { sshCommand } from '../src/plan/ssh.svelte'
 import { noticeText, startText } from '../src/plan/words'
 
@@ -30,6 +30,12 @@ test('the longest time now and the earliest later one are offered, each on its m
     { words: 'b can be booked from 14:00.', verb: 'Book 14:00 to 18:00', request: { ...rest, candidates: ['b'], starts_at: utc('05:00'), ends_at: utc('09:00') } },
   ])
   expect(offersFor(refusal({ obstacles }), WHOLE, now).map(({ verb }) => verb)).toEqual(['Reserve until 11:50'])
+})
+
+test('a refused share is told its earliest time', () => {
+  const thrown = refusal({ obstacles: [{ machine: 'a', free_from: utc('09:10') }, { machine: 'b', free_from: utc('05:00') }, { machine: 'c' }] })
+  expect(laterShareText(thrown, { region: 'FRA', devices: 'gpu=1' }, now)).toBe('b has room for it from 14:00.')
+  expect(laterShareText(thrown, WHOLE, now)).toBe('')
 })
 
 test("a group gets only its own refusal's offers", () => {

@@ -23,7 +23,7 @@
   import { reserving } from '../lib/reserving.svelte'
   import { route } from '../lib/route.svelte'
   import { CANDIDATES_MAX, findCandidates } from '../plan/candidates'
-  import { noTimeText, offersFor, type Offer } from '../plan/offers'
+  import { laterShareText, noTimeText, offersFor, type Offer } from '../plan/offers'
   import Offers from '../plan/Offers.svelte'
   import PeriodFields from '../plan/PeriodFields.svelte'
   import Question from './Question.svelte'
@@ -101,7 +101,7 @@
       ...offersFor(thrown, spec, Date.now()).map((offer) => ({ ...offer, request: { spec: offer.request } })),
       ...(mayWait ? [{ words: 'The cluster can wait for you, even if you close this page.', verb: 'Wait in line', request: { spec, insists: true } }] : []),
     ]
-    return `${launchRefusalText(thrown, Date.now())} ${spec.starts_at === undefined ? '' : noTimeText(thrown)}`
+    return `${launchRefusalText(thrown, Date.now())} ${spec.starts_at === undefined ? laterShareText(thrown, spec, Date.now()) : noTimeText(thrown)}`
   }
 
   async function submit(): Promise<string> {

@@ -80,3 +80,9 @@ export function noTimeText(thrown: unknown): string {
   const obstacles = obstaclesOf(thrown)
   return obstacles.some((one) => time(one, 'free_from') > 0) ? '' : (NO_TIME[text(obstacles[0] ?? {}, 'no_time')] ?? '')
 }
+
+/** A share cannot be booked, so its later time is no offer. Empty: no time is known. */
+export function laterShareText(thrown: unknown, spec: Spec, now: number): string {
+  const first = spec.whole_machine === true || (spec.count ?? 1) > 1 ? undefined : best(obstaclesOf(thrown), 'free_from', 1)
+  return first === undefined ? '' : `${text(first, 'machine')} has room for it from ${clock(time(first, 'free_from'), now)}.`
+}
