@@ -2,9 +2,7 @@
 
 #include <ctype.h>
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -110,24 +108,6 @@ static bool path_of(const char *cluster, const char *app, char out[static SETTIN
     return fly_name_ok(cluster) && fly_name_ok(app) && context_path(name, out);
 }
 
-/* With `sudo -E`, root would create directories that lock the user out of their own settings. */
-static bool is_in_own_directory(const char *path)
-{
-    char copy[SETTINGS_PATH_SIZE];
-    struct stat info;
-
-    (void)snprintf(copy, sizeof copy, "%s", path);
-    for (char *at = dirname(copy); strcmp(at, "/") != 0; at = dirname(at)) {
-        if (stat(at, &info) == 0) {
-            return info.st_uid == geteuid() || (info.st_mode & S_ISVTX) != 0;
-        }
-        if (errno != ENOENT) {
-            break;
-        }
-    }
-    return false;
-}
-
 void app_directory_mark(const char *cluster, const Fly__V1__App *app, const char *directory)
 {
     struct fly_error ignored = {0};
@@ -136,7 +116,7 @@ void app_directory_mark(const char *cluster, const Fly__V1__App *app, const char
     char real[PATH_MAX];
     json_t *mark = NULL;
 
-    if (!path_of(cluster, app->name, path) || !is_in_own_directory(path)) {
+    if (!path_of(cluster, app->name, path) || !context_is_own(path)) {
         return;
     }
     if (directory != NULL && realpath(directory, real) != NULL) {

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "client/cli/booking_list.h"
+#include "client/cli/name_mark.h"
 #include "client/cli/vm_end.h"
 #include "client/cli/vm_search.h"
 #include "fly/v1/edge.rpc.h"
@@ -74,21 +75,28 @@ static void look_at_ended(void *user, const Fly__V1__Vm *vm)
     e->found = e->found || (strcasecmp(vm->name, e->name) == 0 && !never_started && !gave_name);
 }
 
+static int64_t first_made_ms(const struct name_group *bookings)
+{
+    int64_t first_ms = INT64_MAX;
+
+    for (size_t i = 0; i < bookings->count; i++) {
+        const int64_t created_ms = bookings->vms[i]->created_at_ms;
+        first_ms = created_ms < first_ms ? created_ms : first_ms;
+    }
+    return first_ms;
+}
+
 bool vm_group_may_have_ended(struct command *command, const struct name_group *bookings)
 {
     const char *name = bookings->vms[0]->name;
     const char *user = bookings->vms[0]->subject;
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-    struct ended ended = {.name = name, .booked_ms = INT64_MAX};
+    struct ended ended = {.name = name, .booked_ms = first_made_ms(bookings)};
     struct vm_search search = {.visit = look_at_ended, .user = &ended};
 
     request.name_prefix = (char *)(uintptr_t)name;
     request.subject = (char *)(uintptr_t)user;
     request.state = FLY__V1__VM_STATE__VM_STATE_DESTROYED;
-    for (size_t i = 0; i < bookings->count; i++) {
-        const int64_t created_ms = bookings->vms[i]->created_at_ms;
-        ended.booked_ms = created_ms < ended.booked_ms ? created_ms : ended.booked_ms;
-    }
     (void)vm_search_run(command, &search, request, NULL);
     return ended.found || search.is_partial ||
            (session_wall_ms(&command->session) - ended.booked_ms > REMEMBERED_MS &&
@@ -120,8 +128,11 @@ static const char *find_doubt(struct command *command, struct vm_group_rivals ri
     if (rivals.begins_id || (rivals.has_namesake && may_destroy_others(command, &claims))) {
         return "may mean another VM as well as a booking";
     }
-    return vm_group_may_have_ended(command, bookings)
-               ? "may mean a reservation that has already ended, as well as a booking"
+    if (vm_group_may_have_ended(command, bookings)) {
+        return "may mean a reservation that has already ended, as well as a booking";
+    }
+    return name_mark_is_since(command, bookings->vms[0]->name, first_made_ms(bookings))
+               ? "may mean a reservation that you did not get, as well as a booking"
                : NULL;
 }
 

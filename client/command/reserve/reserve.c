@@ -4,6 +4,7 @@
 #include <sys/random.h>
 
 #include "client/cli/dispatch.h"
+#include "client/cli/name_mark.h"
 #include "client/command/reserve/detach.h"
 #include "client/command/reserve/hold.h"
 #include "client/command/reserve/hold_timer.h"
@@ -249,6 +250,18 @@ static int put_reserved(struct command *command, const struct launch_input *inpu
     return EXIT_DONE;
 }
 
+/* The clean-up of a script that books is meant to cancel. */
+static void mark_names(const struct command *command, const struct launch_input *input,
+                       void (*mark)(const struct command *command, const char *name))
+{
+    for (size_t i = 0; at_text == NULL && i <= input->more_count; i++) {
+        const struct launch_input *part = i == 0 ? input : &input->more[i - 1];
+        if (part->name != NULL) {
+            mark(command, part->name_text);
+        }
+    }
+}
+
 COMMAND_MAIN(command_reserve)
 {
     static struct launch_input input;
@@ -268,6 +281,7 @@ COMMAND_MAIN(command_reserve)
 
     program_init(&input.program);
     command_begin(&command, &spec, argc, argv);
+    mark_names(&command, &input, name_mark_set); /* first, because a signal may end the wait */
     if (in_text != NULL) {
         complete_inside(&command);
     } else {
@@ -277,7 +291,11 @@ COMMAND_MAIN(command_reserve)
         detach_check(&input, &command);
         return command_end(&command, detach_perform(&command, &input));
     }
-    return command.program != NULL
-               ? hold_main(&command, &input, hold)
-               : command_end(&command, launch_perform(&command, &input, put_reserved));
+    if (command.program != NULL) {
+        return hold_main(&command, &input, hold);
+    }
+    const int code = launch_perform(&command, &input, put_reserved);
+
+    mark_names(&command, &input, code == EXIT_DONE ? name_mark_clear : name_mark_set);
+    return command_end(&command, code);
 }

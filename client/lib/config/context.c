@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,6 +33,23 @@ bool context_path(const char *name, char out[static SETTINGS_PATH_SIZE])
         size = snprintf(out, SETTINGS_PATH_SIZE, "%s/.config/flylight/%s", home, name);
     }
     return size > 0 && size < SETTINGS_PATH_SIZE;
+}
+
+bool context_is_own(const char *path)
+{
+    char copy[SETTINGS_PATH_SIZE];
+    struct stat info;
+
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    for (char *at = dirname(copy); strcmp(at, "/") != 0; at = dirname(at)) {
+        if (stat(at, &info) == 0) {
+            return info.st_uid == geteuid() || (info.st_mode & S_ISVTX) != 0;
+        }
+        if (errno != ENOENT) {
+            break;
+        }
+    }
+    return false;
 }
 
 static bool path_of(const char *name, const char *ending, char out[static SETTINGS_PATH_SIZE])

@@ -21,6 +21,8 @@ enum { CONTEXT_NAME_SIZE = 64, CONTEXTS_MAX = 256 };
 
 /* A file of flyrpc's in the user's folder: "flyrpc.json". False: there is no such folder. */
 bool context_path(const char *name, char out[static SETTINGS_PATH_SIZE]);
+/* False under `sudo -E`, where root's new directories would lock the user out of the settings. */
+bool context_is_own(const char *path);
 /* Replaces such a file, and creates its directories. `durable`: it survives a loss of power. */
 enum fly_status context_write_file(const char *path, const char *text, bool durable,
                                    struct fly_error *error);

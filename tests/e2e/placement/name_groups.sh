@@ -78,6 +78,26 @@ expect_json 'map(.machine) == ["a1", "b1"]'
 expect_exit 0 as ben destroy --label course --booked
 booked_are a3
 
+step "the clean-up after a refused or interrupted request spares the bookings of its name"
+expect_exit 0 as ben reserve b2 --name busy
+book ana a1 nightly 10
+expect_exit 2 as ana reserve b2 --name nightly --ttl 1h
+expect_exit 1 as ana destroy nightly --yes
+expect_text "$err" "destroy nightly --booked"
+book ana a2 soak 10
+FLYRPC_TOKEN=${tokens[ana]} flyrpc reserve b2 --name soak --wait-for-room 10m -- true 2>/dev/null &
+waiter=$!
+is_waiting() { run flyrpc list --waiting --json && jq -e 'length == 1' "$out" >/dev/null; }
+wait_for 30 "the waiter" is_waiting
+kill -TERM "$waiter"
+wait "$waiter" || true
+expect_exit 1 as ana destroy soak --yes
+booked_are "a3 nightly soak"
+expect_exit 0 as ana destroy nightly soak --booked
+book ana a1 nightly 10
+expect_exit 0 as ana destroy nightly
+expect_exit 0 as ben destroy busy
+
 step "bookings with different times are listed, and need --booked"
 book ana a1 weekly 12
 book ana a1 weekly 14
