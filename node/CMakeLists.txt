@@ -19,8 +19,8 @@ fly_library(fly_agreement GLOB cluster_file/core/*.c LINK fly_wire)
 fly_library(fly_ledger GLOB ledger/core/*.c LINK fly_wire)
 fly_library(fly_volume_table GLOB platform/storage/core/*.c LINK fly_ledger)
 set(rows_core inventory/assign.c inventory/fences.c inventory/inventory_parts.c inventory/inventory_match.c
-    inventory/row_authors.c inventory/row_wait.c slice/claims.c slice/credit.c slice/moves.c slice/publish.c
-    slice/reconcile.c slice/rounds.c slice/ticket.c)
+    inventory/row_authors.c inventory/row_wait.c slice/bids.c slice/cookie.c slice/credit.c slice/moves.c
+    slice/publish.c slice/reconcile.c slice/rounds.c)
 fly_library(fly_rows GLOB ${rows_core} LINK fly_ledger fly_slice fly_catalog fly_log)
 fly_library(fly_trust GLOB cluster/core/trust/*.c LINK fly_wire)
 fly_library(fly_images GLOB platform/images/core/*.c LINK fly_wire)

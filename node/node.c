@@ -8,7 +8,7 @@
 #include "node/loop/features.h"
 #include "node/loop/node_parts.h"
 #include "node/loop/node_restart.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "node/stored_settings.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -21,13 +21,13 @@
 static void host_answer(void *user, const struct owner_answer *answer)
 {
     struct node *n = user;
-    const enum ticket_kind kind = ticket_decode(answer->ticket).kind;
+    const enum cookie_kind kind = cookie_decode(answer->cookie).kind;
 
-    if (kind == TICKET_LISTED || kind == TICKET_MACHINE) {
+    if (kind == COOKIE_LISTED || kind == COOKIE_MACHINE) {
         reconcile_answer(&n->reconcile, answer);
-    } else if (kind == TICKET_LOSS) {
+    } else if (kind == COOKIE_LOSS) {
         node_standing_loss(n, answer, host_now());
-    } else if (kind == TICKET_LEASE) {
+    } else if (kind == COOKIE_LEASE) {
         PLATFORM_CALL(n->hooks, lead_proved, n, answer, host_now());
     } else {
         router_answer(n->router, answer, host_now());

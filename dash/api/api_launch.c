@@ -467,7 +467,7 @@ static bool is_reservation(const struct order *order)
                                  c->lease_s != 0 || c->starts_ms != 0 || c->ends_ms != 0);
 }
 
-bool api_take_turns(struct api *api, struct http_call *call, const struct order *order)
+bool api_count_launches(struct api *api, struct http_call *call, const struct order *order)
 {
     const uint32_t count = count_vms(order);
     const uint32_t limit = limits_per_minute(api->limits);
@@ -588,7 +588,8 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     order.need.where = order.choices.conditions.where;
     if (!api_params(call, NULL, 0) || !api_key_take(call, &order.key, &order.key_given) ||
         !take_body(call, &order) || !api_check_where(call, order.need.where) ||
-        !api_take_turns(api, call, &order) || (order.near && !resolve_near(api, call, &order))) {
+        !api_count_launches(api, call, &order) ||
+        (order.near && !resolve_near(api, call, &order))) {
         return;
     }
     struct task *task = task_create_launch(api, http_token(call), launch_ended);

@@ -24,7 +24,7 @@ struct order {
 bool api_take_order(struct http_call *call, json_t *object, struct order *order);
 /* Each VM counts as a launch, and a refused request counts as none. Reservations count only against
  * a limit that the admin has set. False: answered. */
-bool api_take_turns(struct api *api, struct http_call *call, const struct order *order);
+bool api_count_launches(struct api *api, struct http_call *call, const struct order *order);
 struct launch_part api_order_part(const struct order *order);
 
 #endif

@@ -11,7 +11,7 @@
 #include "node/ledger/retired.h"
 #include "node/server/absence.h"
 #include "node/server/handler.h"
-#include "node/slice/claims.h"
+#include "node/slice/bids.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
@@ -37,7 +37,7 @@ struct front_cordons {
     char author[CORDON_AUTHOR_SIZE];
     char reason[CORDON_REASON_SIZE];
     bool needs_majority; /* another leader could open one of the machines */
-    bool is_of_claim;    /* another slice may have the named machine open */
+    bool is_of_bid;      /* another slice may have the named machine open */
     struct name closed;  /* the named machine, if its row keeps it cordoned */
     bool is_retired;     /* … or the retirement of its slice does */
     bool logs_all;       /* also machines that are cordoned already, since there is a reason */
@@ -124,20 +124,20 @@ static bool is_held(const struct front *f, uint32_t slice, const char *machine)
     return cordons_hold(front_ledger(f), slice, ledger_locate(front_ledger(f), slice, machine));
 }
 
-static bool is_claiming(const struct front *f, uint32_t slice)
+static bool is_bidding(const struct front *f, uint32_t slice)
 {
-    struct catalog_slice_state own = {.claiming = false};
+    struct catalog_slice_state own = {.bidding = false};
 
     (void)catalog_slice_read(f->config.catalog, slice, &own);
-    return own.claiming;
+    return own.bidding;
 }
 
 /* Whether another slice has or may have this machine, so that opening it could overbook it. */
 static bool is_contested(const struct front *f, uint32_t slice, const char *machine, bool cordoned)
 {
-    return (ledger_flags(front_ledger(f), slice, machine) & LEDGER_CLAIMED) != 0 ||
+    return (ledger_flags(front_ledger(f), slice, machine) & LEDGER_BID) != 0 ||
            (cordoned && (row_status_has_rival(f, slice, machine) ||
-                         (is_claiming(f, slice) && !is_held(f, slice, machine))));
+                         (is_bidding(f, slice) && !is_held(f, slice, machine))));
 }
 
 /* An admin who names a machine overrules the status in its peer's own file. */
@@ -182,11 +182,11 @@ static bool close_machine(const struct front *f, const struct slice_machine *m, 
     }
     c->needs_majority |=
         (ledger_flags(l, c->slice, m->name) & LEDGER_OF_CLUSTER) != 0 && host_shares(f->host);
-    const bool is_claim = claims_mark(l, c->slice, m, is_claiming(f, c->slice));
+    const bool is_bid = bids_mark(l, c->slice, m, is_bidding(f, c->slice));
     if (c->machine.text[0] == '\0') {
         return cordons_begin_with_peer(l, c->slice, m->name, wall_ms);
     }
-    c->is_of_claim = is_claim;
+    c->is_of_bid = is_bid;
     const struct slice_state *s = owner_state(router_owner(f->config.router, c->slice));
     return cordons_begin(l, c->slice, assign_locate(l, s, slice_machine_find(s, m->name)),
                          note_of(f), wall_ms);
@@ -199,7 +199,7 @@ static void open_machine(const struct front *f, const struct slice_machine *m, c
     struct ledger *l = front_ledger(f);
     const bool whole_peer = c->machine.text[0] == '\0';
     const bool closed = is_closed_by_row(f, c->slice, m->name, !whole_peer);
-    /* node/slice/claims.h opens such a machine later. */
+    /* node/slice/bids.h opens such a machine later. */
     const bool waits = closed || is_contested(f, c->slice, m->name, m->cordoned) ||
                        front_ledger_is_retired(f, c->slice);
 
@@ -340,7 +340,7 @@ static bool is_logged(const struct front *f, uint32_t index)
 static void propose(struct front *f, struct owner_now now)
 {
     struct front_cordons *c = admin_state(f)->cordons;
-    const uint64_t quiet = ticket_encode((struct ticket){.kind = TICKET_QUIET});
+    const uint64_t quiet = cookie_encode((struct cookie){.kind = COOKIE_QUIET});
     const struct cordon_note note = note_of(f);
     const uint64_t last = front_slot_take(&f->directs, c->call);
 
@@ -355,7 +355,7 @@ static void propose(struct front *f, struct owner_now now)
         struct owner_call call = {.kind = OWNER_MACHINE,
                                   .machine_change =
                                       c->cordon ? OWNER_MACHINE_CORDON : OWNER_MACHINE_UNCORDON,
-                                  .ticket = i + 1 < c->sent_count ? quiet : last};
+                                  .cookie = i + 1 < c->sent_count ? quiet : last};
         memcpy(call.name, c->changed[i].text, sizeof call.name);
         (void)fly_copy_string(call.subject, sizeof call.subject, note.author);
         call.note = is_logged(f, i) ? "" : note.reason;
@@ -363,7 +363,7 @@ static void propose(struct front *f, struct owner_now now)
     }
 }
 
-void front_cordons_turn(struct front *f, struct owner_now now)
+void front_cordons_tick(struct front *f, struct owner_now now)
 {
     struct front_cordons *c = admin_state(f)->cordons;
 
@@ -373,13 +373,13 @@ void front_cordons_turn(struct front *f, struct owner_now now)
     const struct ledger_copies copies = front_ledger_copies(f);
     const bool has_begun = c->sent_count > 0;
     const bool is_safe = has_begun || (copies.here && (copies.majority || !c->needs_majority));
-    const enum claims_rival rival =
-        c->is_of_claim && !has_begun
-            ? claims_find_rival(front_ledger(f), f->config.catalog, c->slice, c->machine.text)
-            : CLAIMS_NO_RIVAL;
-    const int64_t patience_ms = !is_safe || rival == CLAIMS_RIVAL_MAY_BE_OPEN      ? SAVE_MS
-                                : !copies.living_peers || rival != CLAIMS_NO_RIVAL ? COPIES_MS
-                                                                                   : 0;
+    const enum bids_rival rival =
+        c->is_of_bid && !has_begun
+            ? bids_find_rival(front_ledger(f), f->config.catalog, c->slice, c->machine.text)
+            : BIDS_NO_RIVAL;
+    const int64_t patience_ms = !is_safe || rival == BIDS_RIVAL_MAY_BE_OPEN      ? SAVE_MS
+                                : !copies.living_peers || rival != BIDS_NO_RIVAL ? COPIES_MS
+                                                                                 : 0;
     if (!has_begun && now.boot_ms - c->began_ms < patience_ms) {
         return;
     }
@@ -389,7 +389,7 @@ void front_cordons_turn(struct front *f, struct owner_now now)
              copies.here
                  ? "the cordon is in effect, but too few peers have stored it to survive a takeover"
                  : "cannot write the change to this node's disk");
-    } else if (rival == CLAIMS_RIVAL_MAY_BE_OPEN) {
+    } else if (rival == BIDS_RIVAL_MAY_BE_OPEN) {
         fail(f, "the cordon is stored, but another slice may still have the machine open");
     } else if (c->changed_count > 0 && router_owner(f->config.router, c->slice) == NULL) {
         fail(f, "the slice of these machines is unavailable");

@@ -35,7 +35,7 @@ void front_cordons_answer(struct front *f, struct rpc_call *call, const struct o
 void front_cordons_create(struct front *f);
 void front_cordons_destroy(struct front *f);
 bool front_cordons_idle(const struct front *f);
-void front_cordons_turn(struct front *f, struct owner_now now);
+void front_cordons_tick(struct front *f, struct owner_now now);
 int64_t front_cordons_deadline(const struct front *f);
 void front_cordons_abandon(struct front *f);
 

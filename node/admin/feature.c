@@ -11,17 +11,17 @@ extern const struct front_method cordon_methods[], machine_methods[], move_metho
 static void create(struct front *f)
 {
     admin_state(f)->machines_nonce = fly_rng_next(&f->rng);
-    fly_list_init(&admin_state(f)->quota_turns);
+    fly_list_init(&admin_state(f)->quota_locks);
     front_settings_load(f);
     front_cordons_create(f);
-    front_settings_turn(f);
+    front_settings_tick(f);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
-    front_settings_turn(f);
-    front_cordons_turn(f, now);
-    known_uses_turn(f, now.boot_ms);
+    front_settings_tick(f);
+    front_cordons_tick(f, now);
+    known_uses_tick(f, now.boot_ms);
 }
 
 static int64_t deadline(const struct front *f)
@@ -46,7 +46,7 @@ const struct feature admin_feature = {
                                restore_methods, setting_methods),
     .state_size = sizeof(struct admin_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .idle = front_cordons_idle,
     .abandon = abandon,

@@ -12,7 +12,7 @@ struct admin_state {
     uint64_t machines_nonce; /* of this run: places in its pages of machines are its own */
     uint64_t regions_version;
     bool has_quotas;
-    struct fly_list quota_turns;
+    struct fly_list quota_locks;
     struct known_uses *known_uses; /* NULL: this node keeps none */
 };
 

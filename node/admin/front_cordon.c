@@ -99,7 +99,7 @@ static bool look_up(const struct front *f, struct rpc_call *call, const Fly__V1_
         return true;
     }
     *machine = row_status_machine_name(f, name);
-    struct catalog_machine copy; /* the open one, if two slices have claimed the machine */
+    struct catalog_machine copy; /* the open one, if two slices have bid for the machine */
     *slice = fly_name_ok(name) ? catalog_machine_lookup(f->config.catalog, *machine, &copy) : 0;
     if (*slice != 0) {
         return true;

@@ -309,13 +309,12 @@ static void book_here(struct front *f, const struct front_request *in, uint32_t 
 
     if (earlier != 0) {
         reply_booked(in->call, earlier);
-    } else if (slot == SLICE_NONE ||
-               (ledger_flags(l, slice, call->machine) & LEDGER_CLAIMED) != 0) {
+    } else if (slot == SLICE_NONE || (ledger_flags(l, slice, call->machine) & LEDGER_BID) != 0) {
         refuse_busy(in->call, "a peer is adding the machine");
     } else if (!cordons_await_opening(l, slice, call->machine)) {
         front_refuse(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
                      "no restore has closed %s", call->machine);
-    } else if ((call->ticket = front_slot_take(&f->directs, in->call)) == 0) {
+    } else if ((call->cookie = front_slot_take(&f->directs, in->call)) == 0) {
         front_refuse_overloaded(in->call, "bookings");
     } else {
         memcpy(call->region, slice_machine_at(s, slot)->region, sizeof call->region);

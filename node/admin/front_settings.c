@@ -235,7 +235,7 @@ static const char *read_region(const Fly__V1__Region *r, struct catalog_region *
                : "latitude must be from -90 to 90, and longitude from -180 to 180";
 }
 
-void front_settings_turn(struct front *f)
+void front_settings_tick(struct front *f)
 {
     const struct token_book *book = f->config.gate.book;
 
@@ -411,7 +411,7 @@ static void front_set(struct front *f, const struct front_request *in)
                                                      : "region.set",
                      F_STR("of", sets_audience ? (const char *)note.setting : note.value),
                      F_STR("by", by.subject));
-        front_settings_turn(f);
+        front_settings_tick(f);
     }
 }
 

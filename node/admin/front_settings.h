@@ -13,7 +13,7 @@
 /* Call it once, before the other functions. */
 void front_settings_load(struct front *f);
 /* Regions that were set come into the catalog. */
-void front_settings_turn(struct front *f);
+void front_settings_tick(struct front *f);
 /* The subject's own quota, or else the default. False: it has no limit, and `out` is zero. */
 bool front_quota_of(const struct front *f, const char *subject, struct quota *out);
 /* What an admin has set for this subject, or for TOKEN_DEFAULT_QUOTA. It may have no limit. */

@@ -186,7 +186,7 @@ void front_uses_say_undecided(const struct uses *u, struct refusal *r)
 
 struct listing {
     struct uses uses;
-    uint64_t ticket;
+    uint64_t cookie;
     struct pool pool;
     char *subjects[SUBJECTS_MAX];
     size_t count;
@@ -206,7 +206,7 @@ static Fly__V1__Quota *describe(const struct quota *quota, struct pool *pool)
 static void on_listed(struct uses *u)
 {
     struct listing *l = FLY_CONTAINER(u, struct listing, uses);
-    struct rpc_call *call = front_slot_give(&u->front->served, l->ticket);
+    struct rpc_call *call = front_slot_give(&u->front->served, l->cookie);
     Fly__V1__QuotasReply reply = FLY__V1__QUOTAS_REPLY__INIT;
     struct slice_texts silent;
     struct absent_peers absent = {.count = 0};
@@ -284,9 +284,9 @@ static void list_everybody(const struct front *f, struct listing *l, int64_t wal
 
 static void front_quotas(struct front *f, const struct front_request *in)
 {
-    const uint64_t ticket = front_slot_take(&f->served, in->call);
+    const uint64_t cookie = front_slot_take(&f->served, in->call);
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "calls");
         return;
     }
@@ -296,7 +296,7 @@ static void front_quotas(struct front *f, const struct front_request *in)
     if ((in->user->scopes & TOKEN_SCOPE_ADMIN) != 0) {
         list_everybody(f, l, front_wall_ms(f, in->now));
     }
-    l->ticket = ticket;
+    l->cookie = cookie;
     l->uses = (struct uses){.front = f,
                             .done = on_listed,
                             .subjects = l->subjects,

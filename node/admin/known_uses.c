@@ -187,7 +187,7 @@ static void refresh(struct front *f, uint32_t place, bool anyway)
     s->asking = front_send(f, &remote, on_told, f, (uint64_t)st->tag << 32 | place);
 }
 
-void known_uses_turn(struct front *f, int64_t now_ms)
+void known_uses_tick(struct front *f, int64_t now_ms)
 {
     struct admin_state *state = admin_state(f);
 

@@ -16,7 +16,7 @@ bool known_uses_add(const struct front *f, uint32_t slice, const char *subject,
 /* Of the stream at this place. True also if anybody has booked there since the last answer. */
 bool known_uses_may_have_bookings(const struct front *f, uint32_t place, const char *subject);
 
-void known_uses_turn(struct front *f, int64_t now_ms);
+void known_uses_tick(struct front *f, int64_t now_ms);
 int64_t known_uses_deadline(const struct front *f);
 void known_uses_destroy(struct front *f);
 

@@ -18,7 +18,7 @@ static void create(struct front *f)
     shared_gate_follow(f->config.shared_gate, &f->gate);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     front_tokens_turn(f, now);
     shared_gate_follow(f->config.shared_gate, &f->gate);
@@ -43,7 +43,7 @@ const struct feature auth_feature = {
                                revocation_methods, hello_methods),
     .state_size = sizeof(struct auth_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .idle = front_tokens_idle,
     .abandon = front_tokens_abandon,

@@ -328,11 +328,11 @@ static void send_claim(struct front *f, const struct front_request *in, uint32_t
 {
     struct refusal r;
 
-    front_slot_await(&f->directs, claim->ticket, slice, in->now.boot_ms);
+    front_slot_await(&f->directs, claim->cookie, slice, in->now.boot_ms);
     if (!router_call(f->config.router, slice, claim, token, in->call, in->now)) {
         absence_refusal(f, slice, &r, "cannot record the use of the invite");
         r.retryable = false; /* a person waits at the sign-in, and learns the cause at once */
-        refusal_turn_away(front_slot_give(&f->directs, claim->ticket), &r);
+        refusal_turn_away(front_slot_give(&f->directs, claim->cookie), &r);
     }
 }
 
@@ -353,8 +353,8 @@ static void login(struct front *f, const struct front_request *in)
     FLY_CHECK(token_claims_sign(&own, &f->issuer, f->config.identity->record.id, token, &error) ==
               FLY_OK);
     invite_key(&invite, &claim.key);
-    claim.ticket = front_slot_take(&f->directs, in->call);
-    if (claim.ticket == 0) {
+    claim.cookie = front_slot_take(&f->directs, in->call);
+    if (claim.cookie == 0) {
         front_refuse_overloaded(in->call, "calls");
     } else {
         send_claim(f, in, router_key_home(f->config.router), &claim, token);
@@ -373,7 +373,7 @@ static void front_login_answer(struct front *f, struct rpc_call *call, const str
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                      "try again; if the invite is then reported as used, ask for a new one",
                      "cannot check whether the invite was already used: %s",
-                     absence_of(f, front_slot_slice(&f->directs, a->ticket)).text);
+                     absence_of(f, front_slot_slice(&f->directs, a->cookie)).text);
         return;
     }
     if (a->replayed) {

@@ -23,7 +23,7 @@ struct statement {
 struct key_search {
     struct fly_list link;
     struct front *front;
-    uint64_t ticket; /* of the user's call */
+    uint64_t cookie; /* of the user's call */
     int64_t retry_ms;
     int64_t connect_until_ms;
     bool issuer;      /* false: the call needs an admission key */
@@ -76,10 +76,10 @@ static const struct gossip_member *asked_member(const struct key_search *s)
 
 /* --- the user's call --- */
 
-static void on_answer(void *front, uint64_t ticket, struct rpc_reply *reply)
+static void on_answer(void *front, uint64_t cookie, struct rpc_reply *reply)
 {
     struct front *f = front;
-    struct rpc_call *call = front_slot_give(&f->served, ticket);
+    struct rpc_call *call = front_slot_give(&f->served, cookie);
 
     if (call != NULL && reply->status != FLY_OK && !reply->sent) {
         rpc_call_turn_away(call, reply->status, reply->text, reply->detail);
@@ -105,14 +105,14 @@ static bool send_call(const struct key_search *s, const struct rpc_call *call)
                                        .parent = call,
                                        .timeout_ms = CALL_MS,
                                        .metadata = {metadata, w.size}};
-    const bool sent = front_send(s->front, &remote, on_answer, s->front, s->ticket);
+    const bool sent = front_send(s->front, &remote, on_answer, s->front, s->cookie);
     sodium_memzero(metadata, w.size);
     return sent;
 }
 
 static void refuse(const struct key_search *s)
 {
-    struct rpc_call *call = front_slot_give(&s->front->served, s->ticket);
+    struct rpc_call *call = front_slot_give(&s->front->served, s->cookie);
     const char *key = s->issuer ? "issuer.key" : "an admission key";
 
     if (s->unreachable || s->count > 0) {
@@ -147,7 +147,7 @@ static bool send_probe(struct key_search *s, const struct rpc_call *call)
 /* Asks the next connected candidate, waits for a connection, or ends the search. */
 static void advance(struct key_search *s)
 {
-    const struct rpc_call *call = front_slot_peek(&s->front->served, s->ticket);
+    const struct rpc_call *call = front_slot_peek(&s->front->served, s->cookie);
     const int64_t now_ms = host_now().boot_ms;
 
     if (call == NULL) {
@@ -174,7 +174,7 @@ static void advance(struct key_search *s)
 static void on_probed(void *user, uint64_t context, struct rpc_reply *reply)
 {
     struct key_search *s = user;
-    const struct rpc_call *call = front_slot_peek(&s->front->served, s->ticket);
+    const struct rpc_call *call = front_slot_peek(&s->front->served, s->cookie);
     const Fly__V1__HostReply *host = (const Fly__V1__HostReply *)reply->message;
     const bool answered = reply->status == FLY_OK;
     /* For an admission key, the role in the candidate's credential is the proof. */
@@ -219,7 +219,7 @@ void key_holder_forward(struct front *f, struct rpc_call *call)
         calloc(1, sizeof *s + f->config.directory->member_count * sizeof s->asked);
     FLY_CHECK(s != NULL);
     s->front = f;
-    s->ticket = front_slot_take(&f->served, call);
+    s->cookie = front_slot_take(&f->served, call);
     s->issuer = front_method_of(f, call)->route == ROUTE_ISSUER;
     s->connect_until_ms = host_now().boot_ms + LINK_CONNECT_MS;
     add_candidates(s, NODE_ROLE_ADMIT);

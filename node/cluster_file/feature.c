@@ -175,7 +175,7 @@ static void create(struct front *f)
     }
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct cluster_file_state *s = cluster_file_state(f);
 
@@ -206,7 +206,7 @@ const struct feature cluster_file_feature = {
     .methods = FEATURE_METHODS(methods),
     .state_size = sizeof(struct cluster_file_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .destroy = destroy,
 };

@@ -23,20 +23,20 @@ static bool serves(const struct front *f)
     return f->open && !f->stopping && (f->config.roles & NODE_ROLE_EDGE) != 0;
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct detached_state *s = detached_state(f);
     int64_t due_ms = INT64_MAX;
 
     if (serves(f)) {
-        others_turn(f, now.boot_ms);
+        others_tick(f, now.boot_ms);
     }
     if (!serves(f) || now.boot_ms < s->due_ms) {
         return;
     }
     for (size_t i = 0; i < s->count;) {
         struct waiter *w = s->all[i];
-        due_ms = earlier_ms(due_ms, earlier_ms(waiter_turn(f, w, now), now.boot_ms + TIDY_MS));
+        due_ms = earlier_ms(due_ms, earlier_ms(waiter_tick(f, w, now), now.boot_ms + TIDY_MS));
         if (w->step == STEP_DONE &&
             front_wall_ms(f, now) - w->pb->ended_at_ms >= DETACHED_KEPT_MS &&
             clock_watch_steady().held_ms >= STEADY_CLOCK_HOLD_MS) {
@@ -69,7 +69,7 @@ const struct feature detached_feature = {
     .methods = FEATURE_METHODS(detached_methods),
     .state_size = sizeof(struct detached_state),
     .create = waiters_load,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .stop = stop,
     .destroy = waiters_close,

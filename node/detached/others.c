@@ -105,7 +105,7 @@ static void announce(struct front *f)
     }
 }
 
-void others_turn(struct front *f, int64_t now_ms)
+void others_tick(struct front *f, int64_t now_ms)
 {
     const struct directory *d = f->config.directory;
     struct detached_state *s = detached_state(f);

@@ -346,7 +346,7 @@ static void take_reply(struct front *f, struct waiter *w, struct owner_now now)
     w->is_calling = false;
 }
 
-/* --- turns --- */
+/* --- ticks --- */
 
 /* Whether the deadline has passed only by a time that the clock has not held for long: that after a
  * jump, or that of the node's start, which NTP may still correct. */
@@ -381,7 +381,7 @@ static void choose_step(struct front *f, struct waiter *w, struct owner_now now)
     }
 }
 
-int64_t waiter_turn(struct front *f, struct waiter *w, struct owner_now now)
+int64_t waiter_tick(struct front *f, struct waiter *w, struct owner_now now)
 {
     if (w->is_calling && atomic_load(&w->has_reply)) {
         take_reply(f, w, now);

@@ -117,8 +117,8 @@ bool waiter_is_stored(const struct front *f, const struct waiter *w);
 void others_add(struct front *f, const Fly__V1__EdgeWaiters *edge);
 
 /* steps.c */
-/* Returns when the waiter needs its next turn. */
-int64_t waiter_turn(struct front *f, struct waiter *w, struct owner_now now);
+/* Returns when the waiter needs its next tick. */
+int64_t waiter_tick(struct front *f, struct waiter *w, struct owner_now now);
 void waiter_withdraw(struct front *f, struct waiter *w, const char *by);
 
 /* admit.c */
@@ -129,7 +129,7 @@ front_handler detached_adopt;
 
 /* others.c */
 front_handler others_hear;
-void others_turn(struct front *f, int64_t now_ms);
+void others_tick(struct front *f, int64_t now_ms);
 int64_t others_deadline(const struct front *f);
 
 /* survey.c */

@@ -23,7 +23,7 @@ static void create(struct front *f)
     }
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct history_store *history = events_state(f)->history;
 
@@ -69,7 +69,7 @@ const struct feature events_feature = {
         FEATURE_METHODS(history_methods, stored_events_methods, lab_usage_methods, watch_methods),
     .state_size = sizeof(struct events_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .stop = stop,
     .idle = idle,

@@ -59,7 +59,7 @@ static bool read_request(struct front *f, struct rpc_call *call, struct wanted *
 /* A page that waits for what nodes have in their files. */
 struct page {
     struct front *front;
-    uint64_t ticket;
+    uint64_t cookie;
     struct wanted wanted;
     struct fanout fan;
     uint32_t count;
@@ -159,7 +159,7 @@ static void answer(const struct page *p, struct rpc_call *call)
 static void on_all_replies(struct fanout *fan)
 {
     struct page *p = FLY_CONTAINER(fan, struct page, fan);
-    struct rpc_call *call = front_slot_give(&p->front->served, p->ticket);
+    struct rpc_call *call = front_slot_give(&p->front->served, p->cookie);
     if (call != NULL) {
         answer(p, call);
     }
@@ -185,15 +185,15 @@ static void front_history(struct front *f, const struct front_request *in)
     if (!read_request(f, in->call, &wanted, &place)) {
         return;
     }
-    const uint64_t ticket = front_slot_take(&f->served, in->call);
-    if (ticket == 0) {
+    const uint64_t cookie = front_slot_take(&f->served, in->call);
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "calls");
         return;
     }
     struct page *p = malloc(sizeof *p);
     FLY_CHECK(p != NULL);
     *p = (struct page){.front = f,
-                       .ticket = ticket,
+                       .cookie = cookie,
                        .wanted = wanted,
                        .fan = fanout_begin(f, NULL, on_all_replies)};
     for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {

@@ -50,7 +50,7 @@ struct part {
 
 struct report {
     struct front *front;
-    uint64_t ticket;
+    uint64_t cookie;
     char owner[FLY_NAME_SIZE];
     char machine[FLY_NAME_SIZE]; /* in lower case, as every machine's name is */
     struct usage_tally tally;
@@ -465,7 +465,7 @@ static void release(struct report *r)
     if (--r->pending > 0) {
         return;
     }
-    struct rpc_call *call = front_slot_give(&r->front->served, r->ticket);
+    struct rpc_call *call = front_slot_give(&r->front->served, r->cookie);
     if (call != NULL && (r->front->stopping || rpc_call_cancelled(call))) {
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
                      "the report was interrupted");
@@ -484,7 +484,7 @@ static void release(struct report *r)
 static void step(struct front *f, struct front_timer *timer)
 {
     struct part *p = FLY_CONTAINER(timer, struct part, timer);
-    const struct rpc_call *call = front_slot_peek(&f->served, p->report->ticket);
+    const struct rpc_call *call = front_slot_peek(&f->served, p->report->cookie);
 
     if (call == NULL || f->stopping || rpc_call_cancelled(call) ||
         (p->stage == STAGE_EVENTS && p->stored.upto == 0)) {
@@ -541,15 +541,15 @@ static void front_usage(struct front *f, const struct front_request *in)
         !history_query_check_name(in->call, "machine", q->machine)) {
         return;
     }
-    const uint64_t ticket =
+    const uint64_t cookie =
         events_state(f)->usage_count < USAGE_CALLS_MAX ? front_slot_take(&f->served, in->call) : 0;
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "usage reports");
         return;
     }
     struct report *r = malloc(sizeof *r);
     FLY_CHECK(r != NULL);
-    *r = (struct report){.front = f, .ticket = ticket, .tally = tally, .pending = 1};
+    *r = (struct report){.front = f, .cookie = cookie, .tally = tally, .pending = 1};
     (void)fly_copy_string(r->owner, sizeof r->owner, q->owner);
     for (size_t i = 0; q->machine[i] != '\0'; i++) {
         r->machine[i] = (char)tolower((unsigned char)q->machine[i]);

@@ -62,9 +62,9 @@ void stored_events_drop(struct stored_events *s)
 
 /* --- for another node --- */
 
-static void on_read(void *user, uint64_t ticket, struct fly_bytes blocks)
+static void on_read(void *user, uint64_t cookie, struct fly_bytes blocks)
 {
-    struct rpc_call *call = front_slot_give(&((struct front *)user)->served, ticket);
+    struct rpc_call *call = front_slot_give(&((struct front *)user)->served, cookie);
     Fly__V1__PastReply reply = FLY__V1__PAST_REPLY__INIT;
 
     reply.blocks = (ProtobufCBinaryData){blocks.size, (uint8_t *)(uintptr_t)blocks.data};
@@ -76,15 +76,15 @@ static void on_read(void *user, uint64_t ticket, struct fly_bytes blocks)
 static void front_slice_past(struct front *f, const struct front_request *in)
 {
     const Fly__V1__PastRequest *q = in->message;
-    const uint64_t ticket = front_slot_take(&f->served, in->call);
+    const uint64_t cookie = front_slot_take(&f->served, in->call);
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "calls");
     } else if (events_state(f)->history == NULL) {
-        on_read(f, ticket, (struct fly_bytes){.size = 0});
+        on_read(f, cookie, (struct fly_bytes){.size = 0});
     } else if (!history_store_read(events_state(f)->history, q->incarnation, q->upto, on_read, f,
-                                   ticket)) {
-        front_refuse_overloaded(front_slot_give(&f->served, ticket), "history readers");
+                                   cookie)) {
+        front_refuse_overloaded(front_slot_give(&f->served, cookie), "history readers");
     }
 }
 

@@ -10,7 +10,7 @@
  *   3. a row of the cluster's file, which belongs to the peer that its name selects
  *   4. a row of this peer's file that belongs to no peer
  *
- * Peers may disagree for a while, which the claims of node/slice/claims.h make safe. This module
+ * Peers may disagree for a while, which the bids of node/slice/bids.h make safe. This module
  * uses the heap, but does no I/O.
  */
 #ifndef FLY_NODE_INVENTORY_ASSIGN_H

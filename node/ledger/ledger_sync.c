@@ -246,7 +246,7 @@ static void create(struct front *f)
     front_ledger_set_leads(f, f->config.tag, f->config.tag != 0);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     sync_of(f)->store.may_split = front_allows(f, CHANGE_RECENT_LEDGER);
     ledger_store_turn(&sync_of(f)->store, now.boot_ms);
@@ -283,7 +283,7 @@ const struct feature ledger_feature = {
     .methods = FEATURE_METHODS(methods),
     .state_size = sizeof(struct sync),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .close = close_sync,
     .destroy = destroy,

@@ -74,7 +74,7 @@ void acting_destroy(struct acting *a)
 
 /* --- decisions --- */
 
-/* Cheap enough for each turn of the loop. */
+/* Cheap enough for each tick of the loop. */
 static void read_changes(struct acting *a)
 {
     const bool has_new_layout = view_update(&a->view, a->front, a->occupancy);
@@ -228,7 +228,7 @@ static int64_t decision_deadline(const struct acting *a)
     return earlier_ms(a->line.due_ms, outdated_ms(a) > rested_ms ? outdated_ms(a) : rested_ms);
 }
 
-void acting_turn(struct acting *a, struct owner_now now,
+void acting_tick(struct acting *a, struct owner_now now,
                  void (*wake_here)(struct front *f, uint64_t place))
 {
     for (struct line_place *p = NULL; (p = line_expire(&a->line, now.boot_ms)) != NULL;) {
@@ -263,7 +263,7 @@ int64_t acting_deadline(const struct acting *a)
     if (a->line.count == 0) {
         return INT64_MAX;
     }
-    /* An event may have arrived after this feature's turn. */
+    /* An event may have arrived after this feature's tick. */
     const bool has_news = catalog_change_count(a->front->config.catalog) != a->occupancy->changes;
 
     return has_news ? 0

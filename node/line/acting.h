@@ -46,7 +46,7 @@ void acting_leave(struct acting *a, const struct front_request *in);
 void acting_list(struct acting *a, const struct front_request *in);
 
 /* `wake_here` gets the places whose calls this node holds itself. */
-void acting_turn(struct acting *a, struct owner_now now,
+void acting_tick(struct acting *a, struct owner_now now,
                  void (*wake_here)(struct front *f, uint64_t place));
 int64_t acting_deadline(const struct acting *a);
 struct line *acting_line(struct acting *a);

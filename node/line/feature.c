@@ -257,15 +257,15 @@ static void create(struct front *f)
     front_line_attach(f, (struct front_line){ask_for_launch, has_waiters, find_awaited});
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     follow_directory(f, now.boot_ms);
     if (line_state(f)->acting != NULL) {
-        acting_turn(line_state(f)->acting, now, waits_wake);
+        acting_tick(line_state(f)->acting, now, waits_wake);
     }
-    waits_turn(f, now);
-    launches_turn(f, now);
-    presence_turn(f, now.boot_ms);
+    waits_tick(f, now);
+    launches_tick(f, now);
+    presence_tick(f, now.boot_ms);
 }
 
 static int64_t deadline(const struct front *f)
@@ -298,7 +298,7 @@ const struct feature line_feature = {
     .methods = FEATURE_METHODS(line_methods),
     .state_size = sizeof(struct line_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .stop = stop,
     .abandon = abandon,

@@ -228,7 +228,7 @@ void launches_begin(struct front *f, struct line_question *question, struct owne
     ask(f, k, now);
 }
 
-void launches_turn(struct front *f, struct owner_now now)
+void launches_tick(struct front *f, struct owner_now now)
 {
     struct line_state *s = line_state(f);
 

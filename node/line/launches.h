@@ -11,7 +11,7 @@
 #include "node/placement/front_line.h"
 
 front_line_ask launches_begin;
-void launches_turn(struct front *f, struct owner_now now);
+void launches_tick(struct front *f, struct owner_now now);
 /* Turns all of them away, so that their callers go to another edge. */
 void launches_stop(struct front *f);
 

@@ -39,7 +39,7 @@ void occupancy_fetch(struct occupancy *o, const uint64_t *set, int64_t now_ms);
 /* Whether a slice has yet to answer for a machine that was never listed. */
 bool occupancy_is_loading(const struct occupancy *o);
 
-/* Lends the machine its holdings, until the next turn of the loop or occupancy_fetch. */
+/* Lends the machine its holdings, until the next tick of the loop or occupancy_fetch. */
 void occupancy_describe(const struct occupancy *o, size_t place, struct line_machine *m);
 /* As line_source.next_held. */
 const struct line_holding *occupancy_next_held(const struct occupancy *o, uint64_t user,

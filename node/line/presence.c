@@ -76,7 +76,7 @@ static void on_told(void *user, uint64_t context, struct rpc_reply *reply)
     rpc_reply_fini(reply);
 }
 
-void presence_turn(struct front *f, int64_t now_ms)
+void presence_tick(struct front *f, int64_t now_ms)
 {
     const struct directory *d = f->config.directory;
     struct presence *p = &line_state(f)->presence;

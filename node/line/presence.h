@@ -30,7 +30,7 @@ uint32_t presence_term(struct front *f, int64_t now_ms);
 void presence_hear(struct front *f, const Fly__V1__LineState *state, int64_t now_ms);
 /* On the acting node. It is valid until the next call. */
 Fly__V1__LineState *presence_state(struct front *f, int64_t now_ms);
-void presence_turn(struct front *f, int64_t now_ms);
+void presence_tick(struct front *f, int64_t now_ms);
 int64_t presence_deadline(const struct front *f);
 
 #endif

@@ -193,7 +193,7 @@ static bool are_all_peers_heard(const struct front *f)
 
     for (uint32_t i = front_slices_from(f, 0, slices); i-- > 0;) {
         if (!catalog_slice_reachable(c, slices[i]) || catalog_slice_unheard(c, slices[i]) ||
-            !catalog_slice_read(c, slices[i], &state) || state.changing || state.claiming ||
+            !catalog_slice_read(c, slices[i], &state) || state.changing || state.bidding ||
             state.stood_in) {
             return false;
         }

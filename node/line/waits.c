@@ -267,7 +267,7 @@ void waits_ask_all(struct front *f)
     }
 }
 
-void waits_turn(struct front *f, struct owner_now now)
+void waits_tick(struct front *f, struct owner_now now)
 {
     struct line_state *s = line_state(f);
 

@@ -15,7 +15,7 @@ front_handler waits_begin;
 void waits_wake(struct front *f, uint64_t place);
 /* Another node keeps the line now, and knows none of the places. */
 void waits_ask_all(struct front *f);
-void waits_turn(struct front *f, struct owner_now now);
+void waits_tick(struct front *f, struct owner_now now);
 /* Refuses all calls, so that their waiters go to another edge. */
 void waits_stop(struct front *f);
 

@@ -6,7 +6,7 @@
 extern const struct front_method builtin_methods[], cluster_methods[], key_methods[],
     reach_methods[], region_methods[], removal_methods[], store_methods[];
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     hosts_tick(f->config.hosts, now.boot_ms);
     front_timers_turn(f, now.boot_ms);
@@ -31,7 +31,7 @@ static void abandon(struct front *f, struct owner_now now)
 const struct feature node_feature = {
     .methods = FEATURE_METHODS(builtin_methods, cluster_methods, key_methods, reach_methods,
                                region_methods, removal_methods, store_methods),
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .idle = idle,
     .abandon = abandon,

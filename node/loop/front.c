@@ -25,7 +25,7 @@ static size_t feature_count(const struct front *f)
 static void on_answer(void *user, const struct owner_answer *answer, struct owner_now now)
 {
     struct front *f = user;
-    const enum ticket_kind kind = ticket_decode(answer->ticket).kind;
+    const enum cookie_kind kind = cookie_decode(answer->cookie).kind;
 
     for (size_t i = 0; f->features[i] != NULL; i++) {
         if (f->features[i]->answer != NULL) {
@@ -34,25 +34,25 @@ static void on_answer(void *user, const struct owner_answer *answer, struct owne
     }
 }
 
-static void on_unanswered(struct front *f, uint64_t ticket, bool sent, struct owner_now now)
+static void on_unanswered(struct front *f, uint64_t cookie, bool sent, struct owner_now now)
 {
-    const enum ticket_kind kind = ticket_decode(ticket).kind;
+    const enum cookie_kind kind = cookie_decode(cookie).kind;
 
     for (size_t i = 0; f->features[i] != NULL; i++) {
         if (f->features[i]->unanswered != NULL) {
-            f->features[i]->unanswered(f, kind, ticket, sent, now);
+            f->features[i]->unanswered(f, kind, cookie, sent, now);
         }
     }
 }
 
-static void on_not_sent(void *user, uint64_t ticket, struct owner_now now)
+static void on_not_sent(void *user, uint64_t cookie, struct owner_now now)
 {
-    on_unanswered(user, ticket, false, now);
+    on_unanswered(user, cookie, false, now);
 }
 
-static void on_lost(void *user, uint64_t ticket, struct owner_now now)
+static void on_lost(void *user, uint64_t cookie, struct owner_now now)
 {
-    on_unanswered(user, ticket, true, now);
+    on_unanswered(user, cookie, true, now);
 }
 
 /* --- its life --- */
@@ -71,8 +71,8 @@ struct front *front_create(const struct front_config *config)
     fly_rng_seed(&f->rng, seed);
     router_listen(config->router, &hooks, f);
     fly_list_init(&f->timers);
-    f->directs = front_slots_make(TICKET_DESTROY, FRONT_DIRECTS_MAX);
-    f->served = front_slots_make(TICKET_SERVED, FRONT_SERVED_MAX);
+    f->directs = front_slots_make(COOKIE_DESTROY, FRONT_DIRECTS_MAX);
+    f->served = front_slots_make(COOKIE_SERVED, FRONT_SERVED_MAX);
     f->open_calls = open_calls_create();
 
     f->features = node_features;
@@ -148,11 +148,11 @@ int64_t front_deadline(const struct front *f)
     return due_ms;
 }
 
-void front_turn(struct front *f, struct owner_now now)
+void front_tick(struct front *f, struct owner_now now)
 {
     for (size_t i = 0; f->features[i] != NULL; i++) {
-        if (f->features[i]->turn != NULL) {
-            f->features[i]->turn(f, now);
+        if (f->features[i]->tick != NULL) {
+            f->features[i]->tick(f, now);
         }
     }
 }

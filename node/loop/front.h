@@ -18,7 +18,7 @@ void front_cancel(struct front *f, struct rpc_call *call);
 void front_writable(struct front *f, struct rpc_call *call);
 
 /* Launches whose time has come; watchers that can be told something. */
-void front_turn(struct front *f, struct owner_now now);
+void front_tick(struct front *f, struct owner_now now);
 int64_t front_deadline(const struct front *f);
 /* The cluster is known here, as far as it can be: until then users are told to try again, or what
  * this node does not know of yet would be told not to be there. */

@@ -133,7 +133,7 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
 static void host_step(struct node *n, struct owner_now now)
 {
     if (n->host != NULL) {
-        host_turn(n->host, now);
+        host_tick(n->host, now);
     }
     node_standby_turn(n, now);
 }
@@ -192,11 +192,11 @@ static void turn(struct node *n)
     node_cluster_turn(n, now);
     PLATFORM_CALL(n->hooks, turn, n, now);
     node_dash_turn(n, now);
-    front_turn(n->front, now);
+    front_tick(n->front, now);
     step_phase(n, now);
     if (n->phase < CLOSING) {
         host_step(n, now);
-        front_turn(n->front, now);
+        front_tick(n->front, now);
         arm_timer(n, now, more);
     }
     rpc_batch_end();

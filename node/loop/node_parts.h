@@ -321,7 +321,7 @@ bool node_standing_turn(struct node *n, struct owner_now now);
 int64_t node_standing_deadline(const struct node *n);
 /* If the slice here is a forgotten one, it stays quarantined. `who`: told it. */
 void node_standing_forgotten(struct node *n, const char *who);
-/* The owner's answer to TICKET_LOSS. */
+/* The owner's answer to COOKIE_LOSS. */
 void node_standing_loss(struct node *n, const struct owner_answer *answer, struct owner_now now);
 void node_serve_seen(struct node *n, struct rpc_call *call);
 

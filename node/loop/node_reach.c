@@ -16,7 +16,7 @@ enum { REACH_PORTS_MAX = 8, FORWARD_MS = 2 * PORT_PROBE_MS };
 
 struct reach {
     struct front_timer timer;
-    uint64_t ticket; /* of the call, in front.served */
+    uint64_t cookie; /* of the call, in front.served */
     unsigned polls;
     size_t count;
     struct port_probe probes[REACH_PORTS_MAX];
@@ -64,7 +64,7 @@ static void poll_probes(struct front *f, struct front_timer *timer)
         front_timer_set(f, timer, PORT_PROBE_POLL_MS, poll_probes);
         return;
     }
-    struct rpc_call *call = front_slot_give(&f->served, reach->ticket);
+    struct rpc_call *call = front_slot_give(&f->served, reach->cookie);
     if (call != NULL && f->stopping) {
         front_refuse_away(call);
     } else if (call != NULL) {
@@ -93,15 +93,15 @@ static bool is_valid(const Fly__V1__ReachRequest *q)
 
 static void start_probes(struct front *f, struct rpc_call *call, const Fly__V1__ReachRequest *q)
 {
-    const uint64_t ticket = front_slot_take(&f->served, call);
+    const uint64_t cookie = front_slot_take(&f->served, call);
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_refuse_overloaded(call, "calls");
         return;
     }
     struct reach *reach = calloc(1, sizeof *reach);
     FLY_CHECK(reach != NULL);
-    reach->ticket = ticket;
+    reach->cookie = cookie;
     reach->count = q->n_ports;
     for (size_t i = 0; i < q->n_ports; i++) {
         port_probe_start(&reach->probes[i], q->address, (uint16_t)q->ports[i]->port,

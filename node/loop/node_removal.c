@@ -12,8 +12,8 @@
 #include "node/loop/node_inventory.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
+#include "node/slice/cookie.h"
 #include "node/slice/core/state/cleanings.h"
-#include "node/slice/ticket.h"
 #include "node/successor/key_home.h"
 #include "proto/base/log.h"
 
@@ -95,7 +95,7 @@ static void abandon_cleanings(struct front *f, const struct slice_state *s, uint
     const uint32_t tag = slice_totals(s)->tag;
     struct owner_call call = {.kind = OWNER_MACHINE,
                               .machine_change = OWNER_MACHINE_CARE,
-                              .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
+                              .cookie = cookie_encode((struct cookie){.kind = COOKIE_QUIET}),
                               .care = &(struct care_step){.action = CARE_DECLARE}};
 
     (void)fly_copy_string(call.name, sizeof call.name, slice_machine_at(s, slot)->name);
@@ -114,7 +114,7 @@ static void abandon_cleanings(struct front *f, const struct slice_state *s, uint
 static uint32_t propose_clearing(struct front *f, const struct slice_state *s, bool retires,
                                  struct owner_now now)
 {
-    const uint64_t quiet = ticket_encode((struct ticket){.kind = TICKET_QUIET});
+    const uint64_t quiet = cookie_encode((struct cookie){.kind = COOKIE_QUIET});
     const uint32_t tag = slice_totals(s)->tag;
     uint32_t count = 0;
     uint32_t machines = 0;
@@ -124,7 +124,7 @@ static uint32_t propose_clearing(struct front *f, const struct slice_state *s, b
         if (r->kind == RECORD_VM && r->state != VM_DESTROYED &&
             is_cleared(f, tag, slice_machine_at(s, r->machine)->name, retires) &&
             !PLATFORM_ASK(f->config.hooks, awaits_failover, f, r)) {
-            const struct owner_call call = {.kind = OWNER_DESTROY, .ticket = quiet, .vm = r->vm};
+            const struct owner_call call = {.kind = OWNER_DESTROY, .cookie = quiet, .vm = r->vm};
             router_call_here(f->config.router, tag, &call, now);
             count++;
         }
@@ -140,7 +140,7 @@ static uint32_t propose_clearing(struct front *f, const struct slice_state *s, b
             count++;
         } else if (machine_is_unused(m) && count < CHANGES_MAX) {
             struct owner_call call = {
-                .kind = OWNER_MACHINE, .machine_change = OWNER_MACHINE_REMOVE, .ticket = quiet};
+                .kind = OWNER_MACHINE, .machine_change = OWNER_MACHINE_REMOVE, .cookie = quiet};
             (void)fly_copy_string(call.name, sizeof call.name, m->name);
             router_call_here(f->config.router, tag, &call, now);
             count++;

@@ -62,7 +62,7 @@ static void follow_ledger(struct node *n, struct stream *st)
 }
 
 /* It needs no deadline, because the loop of a node with gossip turns twice a second. */
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct retired_state *state = feature_state(f, &retired_feature);
     struct node *n = f->config.agent_user;
@@ -83,5 +83,5 @@ static void turn(struct front *f, struct owner_now now)
 
 const struct feature retired_feature = {
     .state_size = sizeof(struct retired_state),
-    .turn = turn,
+    .tick = tick,
 };

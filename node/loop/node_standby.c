@@ -15,7 +15,7 @@
 #include "node/cluster/peers/answer.h"
 #include "node/ledger/retired.h"
 #include "node/loop/node_parts.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
@@ -84,9 +84,9 @@ static uint32_t rank(const struct node *n, uint32_t tag)
 static void on_answer(void *user, const struct owner_answer *answer)
 {
     const struct standby *s = user;
-    const enum ticket_kind kind = ticket_decode(answer->ticket).kind;
+    const enum cookie_kind kind = cookie_decode(answer->cookie).kind;
 
-    if (kind != TICKET_LISTED && kind != TICKET_MACHINE) {
+    if (kind != COOKIE_LISTED && kind != COOKIE_MACHINE) {
         router_answer(s->node->router, answer, host_now());
     } else if (s->rows != NULL) {
         reconcile_answer(&s->rows->reconcile, answer);
@@ -393,7 +393,7 @@ void node_standby_turn(struct node *n, struct owner_now now)
 {
     for (size_t i = 0; i < STANDBYS_MAX && n->standby_count > 0; i++) {
         if (n->standbys[i].leads) {
-            host_turn(n->standbys[i].host, now);
+            host_tick(n->standbys[i].host, now);
         } else if (n->standbys[i].host != NULL) {
             listen_to(n, &n->standbys[i], now.boot_ms);
         }

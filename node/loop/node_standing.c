@@ -12,7 +12,7 @@
 #include "node/cluster/peers/slice_wire.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -225,7 +225,7 @@ static void ask(struct node *n, uint64_t handle, int64_t now_ms)
 static void accept_loss(struct node *n, struct owner_now now)
 {
     struct owner_call loss = {.kind = OWNER_LOSS,
-                              .ticket = ticket_encode((struct ticket){.kind = TICKET_LOSS})};
+                              .cookie = cookie_encode((struct cookie){.kind = COOKIE_LOSS})};
 
     if (standing_state(&n->standing) == STANDING_SERVE && !standing_warned(&n->standing)) {
         n->loss_allowed = false; /* was used, or there was none */

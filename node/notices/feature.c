@@ -148,7 +148,7 @@ static bool follows(const struct front *f)
     return f->open && !f->stopping && ((f->config.roles & NODE_ROLE_EDGE) != 0 || f->issues);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct notices_state *s = state_of(f);
 
@@ -182,7 +182,7 @@ static int64_t deadline(const struct front *f)
 
 static void stop(struct front *f)
 {
-    turn(f, host_now());
+    tick(f, host_now());
 }
 
 static void destroy(struct front *f)
@@ -194,7 +194,7 @@ const struct feature notices_feature = {
     .methods = FEATURE_METHODS(notice_methods),
     .state_size = sizeof(struct notices_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .stop = stop,
     .destroy = destroy,

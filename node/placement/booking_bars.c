@@ -89,7 +89,7 @@ static void on_fetched(struct fanout *fan)
 {
     struct booking_bars *bars = FLY_CONTAINER(fan, struct booking_bars, fan);
 
-    bars->done(fan->front, front_slot_give(&fan->front->served, bars->ticket), bars);
+    bars->done(fan->front, front_slot_give(&fan->front->served, bars->cookie), bars);
 }
 
 void booking_bars_fetch(struct booking_bars *bars, struct front *f, struct rpc_call *call,
@@ -102,8 +102,8 @@ void booking_bars_fetch(struct booking_bars *bars, struct front *f, struct rpc_c
     const bool counts = count > 0 && !bars->ignores_quota && read_quota(f, call, &bars->quota) &&
                         (is_booking || front_uses_may_have_bookings(f, subject));
 
-    bars->ticket = asks_line || counts ? front_slot_take(&f->served, call) : 0;
-    if (bars->ticket == 0) {
+    bars->cookie = asks_line || counts ? front_slot_take(&f->served, call) : 0;
+    if (bars->cookie == 0) {
         bars->misses_line = asks_line || counts;
         done(f, call, bars);
         return;

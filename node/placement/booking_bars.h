@@ -17,7 +17,7 @@ struct booking_bars {
     bool ignores_quota;
 
     struct fanout fan;
-    uint64_t ticket; /* of the call, in front.served */
+    uint64_t cookie; /* of the call, in front.served */
     booking_bars_done *done;
 
     int64_t *awaited_ms; /* of each machine; NULL: nobody waits */

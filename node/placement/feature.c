@@ -23,14 +23,14 @@ static void create(struct front *f)
     s->next_due_ms = INT64_MAX;
     /* Only its home binds a key, so each hashed key that the sweep finds is at home here. */
     sweep_init(&s->sweep, f->config.tag, f->config.tag,
-               ticket_encode((struct ticket){.kind = TICKET_SWEEP}), fly_rng_next(&f->rng),
+               cookie_encode((struct cookie){.kind = COOKIE_SWEEP}), fly_rng_next(&f->rng),
                fly_clock_boot_ms());
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
-    front_launch_turn(f, now);
-    front_sweep_turn(f, now);
+    front_launch_tick(f, now);
+    front_sweep_tick(f, now);
 }
 
 static int64_t deadline(const struct front *f)
@@ -42,29 +42,29 @@ static int64_t deadline(const struct front *f)
     return earlier_ms(s->next_due_ms, sweeps ? sweep_deadline(&s->sweep) : INT64_MAX);
 }
 
-static void on_answer(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
+static void on_answer(struct front *f, enum cookie_kind kind, const struct owner_answer *answer,
                       struct owner_now now)
 {
-    if (kind == TICKET_SWEEP) {
+    if (kind == COOKIE_SWEEP) {
         front_sweep_answer(f, answer, now);
-    } else if (kind == TICKET_LAUNCH) {
+    } else if (kind == COOKIE_LAUNCH) {
         front_launch_answer(f, answer, now);
-    } else if (kind == TICKET_UNDO) {
-        front_together_undone(f, answer->ticket, answer->code == OWNER_VM);
-    } else if (kind == TICKET_SERVED) {
+    } else if (kind == COOKIE_UNDO) {
+        front_together_undone(f, answer->cookie, answer->code == OWNER_VM);
+    } else if (kind == COOKIE_SERVED) {
         front_served_answer(f, answer);
     }
 }
 
-static void on_unanswered(struct front *f, enum ticket_kind kind, uint64_t ticket, bool sent,
+static void on_unanswered(struct front *f, enum cookie_kind kind, uint64_t cookie, bool sent,
                           struct owner_now now)
 {
-    if (kind == TICKET_SWEEP) {
-        (sent ? front_sweep_lost : front_sweep_not_sent)(f, ticket, now);
-    } else if (kind == TICKET_LAUNCH) {
-        (sent ? front_launch_lost : front_launch_not_sent)(f, ticket, now);
-    } else if (kind == TICKET_UNDO) {
-        front_together_undone(f, ticket, false);
+    if (kind == COOKIE_SWEEP) {
+        (sent ? front_sweep_lost : front_sweep_not_sent)(f, cookie, now);
+    } else if (kind == COOKIE_LAUNCH) {
+        (sent ? front_launch_lost : front_launch_not_sent)(f, cookie, now);
+    } else if (kind == COOKIE_UNDO) {
+        front_together_undone(f, cookie, false);
     }
 }
 
@@ -88,7 +88,7 @@ const struct feature placement_feature = {
     .methods = FEATURE_METHODS(launch_methods, slice_methods),
     .state_size = sizeof(struct placement_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .answer = on_answer,
     .unanswered = on_unanswered,

@@ -21,7 +21,7 @@ struct placement_state {
     uint32_t running_count;
     int64_t next_due_ms; /* of the launches */
     struct sweep sweep;
-    struct group_turn group_turn;
+    struct group_lock group_lock;
     struct fly_list quotas; /* of those who launch now */
     uint32_t quota_waiting;
 };

@@ -222,7 +222,7 @@ void front_slice_bookable(struct front *f, const struct front_request *in)
 
 struct search {
     struct fanout fan;
-    uint64_t ticket; /* of the call, in front.served */
+    uint64_t cookie; /* of the call, in front.served */
     bookable_done *done;
     struct placing_spec spec;
     struct booking_bars bars;
@@ -317,7 +317,7 @@ static void on_bars(struct front *f, struct rpc_call *call, struct booking_bars 
 static void on_listed(struct fanout *fan)
 {
     struct search *s = FLY_CONTAINER(fan, struct search, fan);
-    struct rpc_call *call = front_slot_give(&fan->front->served, s->ticket);
+    struct rpc_call *call = front_slot_give(&fan->front->served, s->cookie);
     size_t count = 0;
 
     if (call == NULL) {
@@ -366,13 +366,13 @@ void front_bookable_ask(struct fanout *fan, struct rpc_call *call,
 void front_bookable_fetch(struct front *f, struct rpc_call *call, Fly__V1__BookableRequest request,
                           bookable_done *done)
 {
-    const uint64_t ticket = front_slot_take(&f->served, call);
+    const uint64_t cookie = front_slot_take(&f->served, call);
     uint32_t slices[STREAMS_MAX];
     const uint32_t count = front_slices_from(f, 0, slices);
 
     request.subject = (char *)(uintptr_t)front_user(call)->subject;
     request.calendar = front_calendar(f, front_user(call));
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
                         "this edge is waiting for too many other nodes");
         return;
@@ -381,7 +381,7 @@ void front_bookable_fetch(struct front *f, struct rpc_call *call, Fly__V1__Booka
 
     FLY_CHECK(s != NULL);
     s->fan = fanout_begin(f, on_reply, on_listed);
-    s->ticket = ticket;
+    s->cookie = cookie;
     s->done = done;
     s->count = count;
     s->spec = (struct placing_spec){.whole = true,

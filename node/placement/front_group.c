@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
-#include "node/placement/booking_turn.h"
+#include "node/placement/booking_lock.h"
 #include "node/placement/feature_state.h"
 #include "node/placement/front_multipart.h"
 #include "node/placement/front_named.h"
@@ -19,9 +19,9 @@ enum { ASK_AGAIN_MS = 20 };
 
 enum group_step {
     GROUP_LAUNCHES,
-    GROUP_WANTS_TURN,
-    GROUP_ASKS_TURN,
-    GROUP_HAS_TURN,
+    GROUP_WANTS_LOCK,
+    GROUP_ASKS_LOCK,
+    GROUP_HAS_LOCK,
     GROUP_SURVEYS
 };
 
@@ -33,8 +33,8 @@ struct front_group {
     bool is_orphan; /* the answer to its question frees it */
     enum group_step step;
     int64_t ask_ms;
-    int64_t give_up_ms; /* on the turn */
-    struct booking_turn turn;
+    int64_t give_up_ms; /* on the lock */
+    struct booking_lock lock;
     struct group_course course;
     struct group_query query; /* of the whole request */
     uint32_t made;            /* these two: for the plan that is due */
@@ -68,7 +68,7 @@ struct front_group *front_group_create(struct front *f, struct rpc_call *call,
     g->only_existing = spec->only_existing;
     g->give_up_ms = now_ms + (spec->deadline_ms - now_ms) / 2;
     key_format(&spec->key, key);
-    g->turn.holder = fly_fnv64_text(fly_fnv64_text(FLY_FNV64_BASIS, spec->subject), key);
+    g->lock.holder = fly_fnv64_text(fly_fnv64_text(FLY_FNV64_BASIS, spec->subject), key);
     g->query = (struct group_query){.parts = g->parts,
                                     .starts_s = spec->terms.starts_s,
                                     .until_s = spec->terms.until_s,
@@ -103,8 +103,8 @@ void front_group_free(struct front_group *g)
     if (g == NULL) {
         return;
     }
-    booking_turn_end(g->front, &g->turn);
-    g->is_orphan = g->step == GROUP_ASKS_TURN || (g->step == GROUP_SURVEYS && g->call != NULL);
+    booking_lock_end(g->front, &g->lock);
+    g->is_orphan = g->step == GROUP_ASKS_LOCK || (g->step == GROUP_SURVEYS && g->call != NULL);
     if (!g->is_orphan) {
         destroy(g);
     }
@@ -115,7 +115,7 @@ void front_group_aim(struct front_group *g, uint32_t made, struct launch_spec *s
     const char *machine =
         group_has_machine(&g->course, made) ? g->lack.machines[made - g->course.first] : NULL;
 
-    booking_turn_keep(g->front, &g->turn);
+    booking_lock_keep(g->front, &g->lock);
     if (machine == NULL || !front_named_confine(g->front, &machine, 1, spec)) {
         front_launch_nowhere(spec);
     }
@@ -131,7 +131,7 @@ bool front_group_plans_again(struct front_group *g, uint32_t made, const struct 
     }
     g->made = made;
     g->largest = spec->largest;
-    g->step = g->turn.granted ? GROUP_HAS_TURN : GROUP_WANTS_TURN;
+    g->step = g->lock.granted ? GROUP_HAS_LOCK : GROUP_WANTS_LOCK;
     return true;
 }
 
@@ -177,9 +177,9 @@ static void survey_rest(struct front_group *g)
     group_survey(g->front, g->call, &rest, on_surveyed, g);
 }
 
-static void on_turn(struct booking_turn *turn)
+static void on_lock(struct booking_lock *lock)
 {
-    struct front_group *g = FLY_CONTAINER(turn, struct front_group, turn);
+    struct front_group *g = FLY_CONTAINER(lock, struct front_group, lock);
     const int64_t now_ms = host_now().boot_ms;
     struct refusal busy;
 
@@ -187,10 +187,10 @@ static void on_turn(struct booking_turn *turn)
         destroy(g);
         return;
     }
-    g->step = turn->granted ? GROUP_HAS_TURN : GROUP_WANTS_TURN;
+    g->step = lock->granted ? GROUP_HAS_LOCK : GROUP_WANTS_LOCK;
     g->ask_ms = now_ms + 1 + (int64_t)fly_rng_below(&g->front->rng, ASK_AGAIN_MS);
     placement_state(g->front)->next_due_ms = 0;
-    if (!turn->granted && now_ms >= g->give_up_ms) {
+    if (!lock->granted && now_ms >= g->give_up_ms) {
         refusal_set(&busy, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true,
                     "try again in a moment", "other bookings are still choosing their machines");
         take_plan(g, &(struct group_answer){.failure = &busy});
@@ -201,13 +201,13 @@ bool front_group_is_planning(struct front_group *g, struct owner_now now)
 {
     struct placement_state *s = placement_state(g->front);
 
-    if (g->step == GROUP_WANTS_TURN && now.boot_ms < g->ask_ms) {
+    if (g->step == GROUP_WANTS_LOCK && now.boot_ms < g->ask_ms) {
         s->next_due_ms = earlier_ms(s->next_due_ms, g->ask_ms);
-    } else if (g->step == GROUP_WANTS_TURN) {
-        g->step = GROUP_ASKS_TURN;
-        booking_turn_ask(g->front, &g->turn, machine_vms_owner_ms(g->call), on_turn);
+    } else if (g->step == GROUP_WANTS_LOCK) {
+        g->step = GROUP_ASKS_LOCK;
+        booking_lock_ask(g->front, &g->lock, machine_vms_owner_ms(g->call), on_lock);
     }
-    if (g->step == GROUP_HAS_TURN) {
+    if (g->step == GROUP_HAS_LOCK) {
         survey_rest(g);
     }
     return g->step != GROUP_LAUNCHES;
@@ -254,7 +254,7 @@ void front_group_say(struct front_group *g, struct launch_slot *slot, uint32_t m
 
 void front_group_refuse(struct front_group *g, struct launch_slot *slot, struct refusal *r)
 {
-    booking_turn_end(g->front, &g->turn);
+    booking_lock_end(g->front, &g->lock);
     if (group_refusal_has_time(r)) {
         group_refuse(g->front, slot->call, &g->query, &g->lack, r);
     } else {

@@ -11,7 +11,7 @@ struct front_group;
 
 struct front_group *front_group_create(struct front *f, struct rpc_call *call,
                                        const struct launch_spec *spec, bool partial);
-/* Gives the turn back. NULL is fine. */
+/* Gives the lock back. NULL is fine. */
 void front_group_free(struct front_group *g);
 
 /* Confines the launch of the VM with this index to its machine, or to its key. */

@@ -35,8 +35,8 @@
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-_Static_assert((int)LAUNCH_TRIES_MAX + 8 <= (int)TICKET_STEPS_MAX, "a launch's tickets are steps");
-_Static_assert((int)FRONT_LAUNCHES_MAX <= (int)TICKET_PLACES_MAX, "a launch's slot fits");
+_Static_assert((int)LAUNCH_TRIES_MAX + 8 <= (int)COOKIE_STEPS_MAX, "a launch's cookies are steps");
+_Static_assert((int)FRONT_LAUNCHES_MAX <= (int)COOKIE_PLACES_MAX, "a launch's slot fits");
 
 static void refuse_invalid(struct rpc_call *call, const char *what, const char *hint)
 {
@@ -118,7 +118,7 @@ static void launch_finish(struct front *f, struct launch_slot *slot)
         return;
     }
     if (slot->may_change_key && result->end == LAUNCH_NOT_DONE && result->code != OWNER_ELSEWHERE) {
-        placement_state(f)->next_due_ms = 0; /* the next turn calls change_key */
+        placement_state(f)->next_due_ms = 0; /* the next tick calls change_key */
         return;
     }
     if (result->end == LAUNCH_OK) {
@@ -153,14 +153,14 @@ static void launch_run(struct front *f, struct launch_slot *slot, struct owner_n
     struct launch_call out;
 
     while (launch_next_call(&slot->launch, &out)) {
-        if ((out.call.kind == OWNER_OPEN || out.call.kind == OWNER_HOLD) &&
+        if ((out.call.kind == OWNER_OPEN || out.call.kind == OWNER_EARMARK) &&
             workload_given(&out.call.workload)) { /* this owner may be the one to keep it */
             front_env_describe(f, slot->call, out.to, &out.call);
         }
         bool sent = router_call(f->config.router, out.to, &out.call, front_token(slot->call),
                                 slot->call, now);
         if (!sent && !out.off_path && slot->call != NULL) {
-            launch_not_sent(&slot->launch, out.call.ticket, now.boot_ms);
+            launch_not_sent(&slot->launch, out.call.cookie, now.boot_ms);
         }
         if (slot->call == NULL) {
             return; /* an answer came at once and ended it */
@@ -263,11 +263,11 @@ void front_launch_again(struct front *f, struct launch_slot *slot, struct launch
         front_launch_nowhere(spec);
     }
     slot->generation++;
-    const struct ticket first = {.kind = TICKET_LAUNCH,
+    const struct cookie first = {.kind = COOKIE_LAUNCH,
                                  .generation = slot->generation,
                                  .place = (uint32_t)(slot - placement_state(f)->launches)};
     spec->allowance_ms = directory_peer_allowance_ms(f->config.directory);
-    launch_init(&slot->launch, spec, ticket_encode(first), fly_rng_next(&f->rng), now.boot_ms);
+    launch_init(&slot->launch, spec, cookie_encode(first), fly_rng_next(&f->rng), now.boot_ms);
     launch_run(f, slot, now);
 }
 
@@ -394,9 +394,9 @@ void front_cancel_key(struct front *f, const struct front_request *in)
     }
 }
 
-struct launch_slot *front_launch_of(struct front *f, uint64_t ticket)
+struct launch_slot *front_launch_of(struct front *f, uint64_t cookie)
 {
-    const struct ticket of = ticket_decode(ticket);
+    const struct cookie of = cookie_decode(cookie);
 
     FLY_CHECK(of.place < placement_state(f)->fresh_launch);
     struct launch_slot *slot = &placement_state(f)->launches[of.place];
@@ -404,9 +404,9 @@ struct launch_slot *front_launch_of(struct front *f, uint64_t ticket)
 }
 
 /* A late answer must not end a launch again, while the slot waits between two parts. */
-static struct launch_slot *running_launch_of(struct front *f, uint64_t ticket)
+static struct launch_slot *running_launch_of(struct front *f, uint64_t cookie)
 {
-    struct launch_slot *slot = front_launch_of(f, ticket);
+    struct launch_slot *slot = front_launch_of(f, cookie);
 
     return slot != NULL && slot->launch.result.end == LAUNCH_RUNNING ? slot : NULL;
 }
@@ -415,8 +415,8 @@ static void pass_failpoint(const struct launch *l, const struct owner_answer *an
 {
     if (l->at == LAUNCH_AT_OPEN && answer->code == OWNER_ELSEWHERE) {
         failpoint_pass(FAILPOINT_EDGE_AFTER_OPEN);
-    } else if (l->at == LAUNCH_AT_HOLD && answer->code == OWNER_HELD) {
-        failpoint_pass(FAILPOINT_EDGE_AFTER_HOLD);
+    } else if (l->at == LAUNCH_AT_EARMARK && answer->code == OWNER_EARMARKED) {
+        failpoint_pass(FAILPOINT_EDGE_AFTER_EARMARK);
     } else if (l->at == LAUNCH_AT_BIND && answer->code == OWNER_BOUND) {
         failpoint_pass(FAILPOINT_EDGE_AFTER_BIND);
     } else if (l->at == LAUNCH_AT_COMMIT && answer->code == OWNER_VM) {
@@ -426,7 +426,7 @@ static void pass_failpoint(const struct launch *l, const struct owner_answer *an
 
 void front_launch_answer(struct front *f, const struct owner_answer *answer, struct owner_now now)
 {
-    struct launch_slot *slot = running_launch_of(f, answer->ticket);
+    struct launch_slot *slot = running_launch_of(f, answer->cookie);
 
     if (slot != NULL) {
         rpc_call_prefetch(slot->call);
@@ -436,22 +436,22 @@ void front_launch_answer(struct front *f, const struct owner_answer *answer, str
     }
 }
 
-void front_launch_not_sent(struct front *f, uint64_t ticket, struct owner_now now)
+void front_launch_not_sent(struct front *f, uint64_t cookie, struct owner_now now)
 {
-    struct launch_slot *slot = running_launch_of(f, ticket);
+    struct launch_slot *slot = running_launch_of(f, cookie);
 
     if (slot != NULL) {
-        launch_not_sent(&slot->launch, ticket, now.boot_ms);
+        launch_not_sent(&slot->launch, cookie, now.boot_ms);
         launch_run(f, slot, now);
     }
 }
 
-void front_launch_lost(struct front *f, uint64_t ticket, struct owner_now now)
+void front_launch_lost(struct front *f, uint64_t cookie, struct owner_now now)
 {
-    struct launch_slot *slot = running_launch_of(f, ticket);
+    struct launch_slot *slot = running_launch_of(f, cookie);
 
     if (slot != NULL) {
-        launch_lost(&slot->launch, ticket, now.boot_ms);
+        launch_lost(&slot->launch, cookie, now.boot_ms);
         launch_run(f, slot, now);
     }
 }
@@ -466,7 +466,7 @@ static void change_key(struct front *f, struct launch_slot *slot, struct owner_n
     front_launch_again(f, slot, &spec, now);
 }
 
-void front_launch_turn(struct front *f, struct owner_now now)
+void front_launch_tick(struct front *f, struct owner_now now)
 {
     struct placement_state *s = placement_state(f);
 
@@ -478,7 +478,7 @@ void front_launch_turn(struct front *f, struct owner_now now)
         struct launch_slot *slot = FLY_CONTAINER(at, struct launch_slot, link);
         at = at->next;
         if (slot->launch.result.end != LAUNCH_RUNNING) {
-            (slot->together != NULL ? s->parts->turn : change_key)(f, slot, now);
+            (slot->together != NULL ? s->parts->tick : change_key)(f, slot, now);
             continue;
         }
         launch_tick(&slot->launch, now.boot_ms);

@@ -63,7 +63,7 @@ static bool check_settled(const struct front *f, struct rpc_call *call,
                           const struct catalog_machine *machine)
 {
     if (is_maintenance(&spec->terms) &&
-        (ledger_flags(front_ledger(f), slice, machine->name) & LEDGER_CLAIMED) != 0) {
+        (ledger_flags(front_ledger(f), slice, machine->name) & LEDGER_BID) != 0) {
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true,
                      "try again in a moment", "a peer is still adding %s", machine->name);
         return false;

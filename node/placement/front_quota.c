@@ -6,7 +6,7 @@
 
 #include "node/admin/front_settings.h"
 #include "node/admin/front_uses.h"
-#include "node/admin/quota_turn.h"
+#include "node/admin/quota_lock.h"
 #include "node/placement/feature_state.h"
 #include "node/placement/front_multipart.h"
 #include "node/placement/front_times.h"
@@ -28,7 +28,7 @@ struct front_quota {
     struct fly_list waiting;
     uint32_t running;
     enum { STALE, QUEUED, COUNTING, COUNTED } state;
-    struct quota_turn turn;
+    struct quota_lock lock;
     bool gave;       /* since it was counted: `given` has what may still fail */
     bool gave_whole; /* … and lacks a whole machine, whose size only its owner knows */
     struct quota quota;
@@ -213,7 +213,7 @@ static bool allow(struct front_quota *q, struct waiting *w)
     struct quota_use used = counted_during(q, spec);
     (void)quota_add(&used, &q->given);
     const uint32_t count = quota_fitting(&q->quota, &used, &each, wanted);
-    if ((is_booking(w) && !(q->uses.with_ends && q->turn.is_alone)) ||
+    if ((is_booking(w) && !(q->uses.with_ends && q->lock.is_alone)) ||
         (q->gave && (count < wanted || (sizes_count && (has_whole || q->gave_whole))))) {
         return false;
     }
@@ -253,16 +253,16 @@ void front_quota_spend(const struct front *f, struct launch_spec *spec, const st
     }
 }
 
-static void count_in_turn(struct front *f, struct front_quota *q)
+static void count_under_lock(struct front *f, struct front_quota *q)
 {
     if (q->state == STALE) {
         q->state = QUEUED;
-        quota_turn_end(&q->turn);
-        quota_turn_queue(f, &q->turn, q->subject, is_booking(first_of(q)));
+        quota_lock_end(&q->lock);
+        quota_lock_queue(f, &q->lock, q->subject, is_booking(first_of(q)));
     }
-    if (!quota_turn_has_come(f, &q->turn)) {
+    if (!quota_lock_is_granted(f, &q->lock)) {
         struct placement_state *s = placement_state(f);
-        s->next_due_ms = earlier_ms(s->next_due_ms, host_now().boot_ms + QUOTA_TURN_LOOK_MS);
+        s->next_due_ms = earlier_ms(s->next_due_ms, host_now().boot_ms + QUOTA_LOCK_LOOK_MS);
         return;
     }
     q->state = COUNTING;
@@ -289,9 +289,9 @@ struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
         }
         q->state = q->state == COUNTED || (q->state == QUEUED && !waits) ? STALE : q->state;
         if (waits && (q->state == QUEUED || (q->state == STALE && q->running == 0))) {
-            count_in_turn(f, q);
+            count_under_lock(f, q);
         } else if (q->state == STALE && q->running == 0) {
-            quota_turn_end(&q->turn);
+            quota_lock_end(&q->lock);
             fly_list_drop(at);
             timetable_free(&q->counted);
             free(q);
@@ -487,7 +487,7 @@ void front_quota_destroy(struct front *f)
          at != &placement_state(f)->quotas; at = next) {
         next = at->next;
         struct front_quota *q = FLY_CONTAINER(at, struct front_quota, link);
-        quota_turn_end(&q->turn);
+        quota_lock_end(&q->lock);
         timetable_free(&q->counted);
         free(q);
     }

@@ -58,7 +58,7 @@ static uint32_t scope_of(const struct owner_call *c, uint32_t run, bool undoes)
 {
     switch (c->kind) {
     case OWNER_OPEN:
-    case OWNER_HOLD:
+    case OWNER_EARMARK:
         return run != 0 ? run : TOKEN_SCOPE_LAUNCH;
     case OWNER_BIND:
     case OWNER_COMMIT:
@@ -119,7 +119,7 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
         (c->kind == OWNER_DESTROY && !front_may_destroy(f, call, owner, user, c->vm))) {
         return false;
     }
-    if ((c->kind == OWNER_OPEN || c->kind == OWNER_HOLD) &&
+    if ((c->kind == OWNER_OPEN || c->kind == OWNER_EARMARK) &&
         !front_may_be_in(call, user, c->region)) {
         return false;
     }
@@ -145,8 +145,9 @@ static bool succession_agrees(const struct front *f, struct rpc_call *call, uint
     const struct peer *peer = rpc_call_peer(call);
 
     if (scope_of(c, 0, false) == 0 ||
-        ((c->kind == OWNER_HOLD || c->kind == OWNER_COMMIT) && failover_seconds(c->labels) != 0 &&
-         peer->node.slice_tag != 0 && slice == f->config.tag && host_shares(f->host))) {
+        ((c->kind == OWNER_EARMARK || c->kind == OWNER_COMMIT) &&
+         failover_seconds(c->labels) != 0 && peer->node.slice_tag != 0 && slice == f->config.tag &&
+         host_shares(f->host))) {
         return true;
     }
     rpc_call_turn_away(call, FLY_PERMISSION_DENIED,
@@ -187,12 +188,12 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
     }
     /* The edge may have another regions file. The key may still have its VM. */
     if (run == NULL && !c.succeeds && !is_maintenance(&c.terms) &&
-        (c.kind == OWNER_OPEN || c.kind == OWNER_HOLD) &&
+        (c.kind == OWNER_OPEN || c.kind == OWNER_EARMARK) &&
         catalog_region_offline(catalog_region_find(f->config.catalog, c.region))) {
         c.purpose = PURPOSE_KEY;
     }
-    c.ticket = front_slot_take(&f->served, call);
-    if (c.ticket == 0) {
+    c.cookie = front_slot_take(&f->served, call);
+    if (c.cookie == 0) {
         front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
                         NULL, "too many calls are in progress on this slice owner");
         return;
@@ -209,7 +210,7 @@ static void front_slice_call(struct front *f, const struct front_request *in)
 static void front_slice_run(struct front *f, const struct front_request *in)
 {
     const Fly__V1__SliceRunRequest *q = in->message;
-    bool opens = q->call != NULL && (q->call->kind == OWNER_OPEN || q->call->kind == OWNER_HOLD);
+    bool opens = q->call != NULL && (q->call->kind == OWNER_OPEN || q->call->kind == OWNER_EARMARK);
 
     if (q->env.len > ENV_SEALED_MAX) {
         rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
@@ -217,7 +218,7 @@ static void front_slice_run(struct front *f, const struct front_request *in)
                            (struct fly_bytes){.size = 0});
     } else if (!opens) {
         rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
-                           "only OPEN and HOLD calls can include a workload",
+                           "only OPEN and EARMARK calls can include a workload",
                            (struct fly_bytes){.size = 0});
     } else {
         serve(f, in->call, q->call, q, in->now);
@@ -226,7 +227,7 @@ static void front_slice_run(struct front *f, const struct front_request *in)
 
 void front_served_answer(struct front *f, const struct owner_answer *answer)
 {
-    struct rpc_call *call = front_slot_give(&f->served, answer->ticket);
+    struct rpc_call *call = front_slot_give(&f->served, answer->cookie);
     struct slice_answer_message message;
     struct vm_message *others = NULL;
     Fly__V1__Vm **pointers = NULL;
@@ -255,11 +256,11 @@ void front_served_abandon(struct front *f)
 {
     for (uint32_t i = 0; i < f->served.fresh && f->served.count > 0; i++) {
         const struct owner_answer unknown = {.code = OWNER_UNKNOWN,
-                                             .ticket = front_slot_ticket(&f->served, i)};
+                                             .cookie = front_slot_cookie(&f->served, i)};
         const struct rpc_call *call = f->served.slots[i].call;
         if (call != NULL && rpc_call_method(call) != &rpc_slice_call &&
             rpc_call_method(call) != &rpc_slice_run) {
-            rpc_call_fail(front_slot_give(&f->served, unknown.ticket), FLY_UNAVAILABLE,
+            rpc_call_fail(front_slot_give(&f->served, unknown.cookie), FLY_UNAVAILABLE,
                           "the node is stopping", (struct fly_bytes){.size = 0});
         } else {
             front_served_answer(f, &unknown);

@@ -25,10 +25,10 @@ static void move_calls(struct front *f, struct owner_now now)
         const struct stream *st = streams_find(f->config.streams, out.to);
         if (st != NULL && st->forgotten) { /* what it had is given up: nothing will come of it */
             const struct owner_answer lost = {
-                .ticket = out.call.ticket, .kind = out.call.kind, .code = OWNER_KEY_EXPIRED};
+                .cookie = out.call.cookie, .kind = out.call.kind, .code = OWNER_KEY_EXPIRED};
             sweep_receive(&placement_state(f)->sweep, &lost, now.boot_ms);
         } else if (!router_call(f->config.router, out.to, &out.call, NULL, NULL, now)) {
-            sweep_not_sent(&placement_state(f)->sweep, out.call.ticket, now.boot_ms);
+            sweep_not_sent(&placement_state(f)->sweep, out.call.cookie, now.boot_ms);
         }
     }
 }
@@ -49,7 +49,7 @@ static uint32_t slice_after(const struct front *f, uint32_t current)
     return f->config.tag;
 }
 
-void front_sweep_turn(struct front *f, struct owner_now now)
+void front_sweep_tick(struct front *f, struct owner_now now)
 {
     struct sweep *sweep = &placement_state(f)->sweep;
 
@@ -76,14 +76,14 @@ void front_sweep_answer(struct front *f, const struct owner_answer *answer, stru
     move_calls(f, now);
 }
 
-void front_sweep_not_sent(struct front *f, uint64_t ticket, struct owner_now now)
+void front_sweep_not_sent(struct front *f, uint64_t cookie, struct owner_now now)
 {
-    sweep_not_sent(&placement_state(f)->sweep, ticket, now.boot_ms);
+    sweep_not_sent(&placement_state(f)->sweep, cookie, now.boot_ms);
     move_calls(f, now);
 }
 
-void front_sweep_lost(struct front *f, uint64_t ticket, struct owner_now now)
+void front_sweep_lost(struct front *f, uint64_t cookie, struct owner_now now)
 {
-    sweep_lost(&placement_state(f)->sweep, ticket, now.boot_ms);
+    sweep_lost(&placement_state(f)->sweep, cookie, now.boot_ms);
     move_calls(f, now);
 }

@@ -109,7 +109,7 @@ static void begin(struct front *f, struct launch_slot *slot, struct launch_spec 
 }
 
 /* Another candidate is the first for each VM, so that they spread over the slices. */
-static void turn_candidates(struct launch_spec *spec, uint32_t by)
+static void rotate_candidates(struct launch_spec *spec, uint32_t by)
 {
     for (uint32_t i = 0; i < spec->region_count; i++) {
         struct launch_region *region = &spec->regions[i];
@@ -147,7 +147,7 @@ static void launch_part(struct front *f, struct launch_slot *slot, struct owner_
     if (run->group != NULL) {
         front_group_aim(run->group, run->t.made, &spec);
     } else if (spec.packing == PACKING_SPREAD) {
-        turn_candidates(&spec, run->t.made);
+        rotate_candidates(&spec, run->t.made);
     }
     front_launch_again(f, slot, &spec, now);
 }
@@ -155,10 +155,10 @@ static void launch_part(struct front *f, struct launch_slot *slot, struct owner_
 static void undo(struct front *f, struct launch_slot *slot, struct owner_now now)
 {
     struct together_run *run = slot->together;
-    const struct ticket ticket = {.kind = TICKET_UNDO,
+    const struct cookie cookie = {.kind = COOKIE_UNDO,
                                   .generation = slot->generation,
                                   .place = (uint32_t)(slot - placement_state(f)->launches)};
-    struct owner_call destroy = {.kind = OWNER_DESTROY, .ticket = ticket_encode(ticket)};
+    struct owner_call destroy = {.kind = OWNER_DESTROY, .cookie = cookie_encode(cookie)};
 
     run->undo_left = run->t.made + 1; /* and the end of this function */
     run->undo_sure = true;
@@ -170,10 +170,10 @@ static void undo(struct front *f, struct launch_slot *slot, struct owner_now now
         destroy.key = key_next(&run->spec.key, (int32_t)i);
         if (!router_call(f->config.router, vmid_tag(destroy.vm), &destroy, front_token(slot->call),
                          slot->call, now)) {
-            front_together_undone(f, destroy.ticket, false);
+            front_together_undone(f, destroy.cookie, false);
         }
     }
-    front_together_undone(f, destroy.ticket, true);
+    front_together_undone(f, destroy.cookie, true);
 }
 
 static void reply(struct front *f, struct launch_slot *slot)
@@ -382,7 +382,7 @@ static void ended(struct front *f, struct launch_slot *slot)
     }
 }
 
-static void turn(struct front *f, struct launch_slot *slot, struct owner_now now)
+static void tick(struct front *f, struct launch_slot *slot, struct owner_now now)
 {
     struct together_run *run = slot->together;
 
@@ -396,9 +396,9 @@ static void turn(struct front *f, struct launch_slot *slot, struct owner_now now
     }
 }
 
-void front_together_undone(struct front *f, uint64_t ticket, bool sure)
+void front_together_undone(struct front *f, uint64_t cookie, bool sure)
 {
-    struct launch_slot *slot = front_launch_of(f, ticket);
+    struct launch_slot *slot = front_launch_of(f, cookie);
     struct together_run *run = slot != NULL ? slot->together : NULL;
 
     if (run == NULL || run->t.step != TOGETHER_UNDO) {
@@ -424,4 +424,4 @@ static void abandon(struct front *f, struct launch_slot *slot)
 }
 
 const struct launch_parts front_together_parts = {
-    .begin = begin, .ended = ended, .turn = turn, .abandon = abandon};
+    .begin = begin, .ended = ended, .tick = tick, .abandon = abandon};

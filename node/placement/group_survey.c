@@ -12,7 +12,7 @@
 
 struct survey {
     struct fanout fan;
-    uint64_t ticket; /* of the call, in front.served */
+    uint64_t cookie; /* of the call, in front.served */
     group_surveyed *done;
     void *user;
     struct group_query query;
@@ -160,7 +160,7 @@ static void take_list(struct survey *s, const struct bookable_slice *list, uint3
 static void on_listed(struct fanout *fan)
 {
     struct survey *s = FLY_CONTAINER(fan, struct survey, fan);
-    struct rpc_call *call = front_slot_give(&fan->front->served, s->ticket);
+    struct rpc_call *call = front_slot_give(&fan->front->served, s->cookie);
     size_t most = 1;
 
     if (call == NULL) {
@@ -297,11 +297,11 @@ static Fly__V1__BookableRequest request_of(struct survey *s, const struct rpc_ca
 void group_survey(struct front *f, struct rpc_call *call, const struct group_query *query,
                   group_surveyed *done, void *user)
 {
-    const uint64_t ticket = front_slot_take(&f->served, call);
+    const uint64_t cookie = front_slot_take(&f->served, call);
     uint32_t slices[STREAMS_MAX];
     const uint32_t count = front_slices_from(f, 0, slices);
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         struct refusal busy;
         refusal_set(&busy, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
                     "this edge is waiting for too many other nodes");
@@ -313,7 +313,7 @@ void group_survey(struct front *f, struct rpc_call *call, const struct group_que
 
     FLY_CHECK(s != NULL);
     s->fan = fanout_begin(f, on_reply, on_listed);
-    s->ticket = ticket;
+    s->cookie = cookie;
     s->done = done;
     s->user = user;
     s->query = *query;

@@ -21,9 +21,9 @@ struct launch_slot {
 /* What makes several VMs of one launch, one part after the other in its slot: front_together.c. */
 struct launch_parts {
     void (*begin)(struct front *f, struct launch_slot *slot, struct launch_spec *spec);
-    /* A part of it has ended: the next turn goes on, or the call is answered now. */
+    /* A part of it has ended: the next tick goes on, or the call is answered now. */
     void (*ended)(struct front *f, struct launch_slot *slot);
-    void (*turn)(struct front *f, struct launch_slot *slot, struct owner_now now);
+    void (*tick)(struct front *f, struct launch_slot *slot, struct owner_now now);
     /* The node stops. */
     void (*abandon)(struct front *f, struct launch_slot *slot);
 };
@@ -61,12 +61,12 @@ void front_launch_say_unknown(const struct front *f, const struct launch *l, str
 void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r);
 /* Its call was answered. */
 void front_launch_over(struct front *f, struct launch_slot *slot);
-/* The launch of a ticket; NULL: off the path, of a launch that has ended. */
-struct launch_slot *front_launch_of(struct front *f, uint64_t ticket);
+/* The launch of a cookie; NULL: off the path, of a launch that has ended. */
+struct launch_slot *front_launch_of(struct front *f, uint64_t cookie);
 front_handler front_cancel_key;
 void front_launch_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
 /* Launches whose time has come. */
-void front_launch_turn(struct front *f, struct owner_now now);
+void front_launch_tick(struct front *f, struct owner_now now);
 uint32_t front_launch_count(const struct front *f);
 /* Ends every launch as it stands. */
 void front_launch_abandon(struct front *f, struct owner_now now);
@@ -74,10 +74,10 @@ void front_launch_abandon(struct front *f, struct owner_now now);
 /* LaunchMany, several VMs with one call. */
 front_handler front_launch_many;
 /* A VM of it was destroyed, or nobody knows. */
-void front_together_undone(struct front *f, uint64_t ticket, bool sure);
+void front_together_undone(struct front *f, uint64_t cookie, bool sure);
 
-void front_launch_not_sent(struct front *f, uint64_t ticket, struct owner_now now);
-void front_launch_lost(struct front *f, uint64_t ticket, struct owner_now now);
+void front_launch_not_sent(struct front *f, uint64_t cookie, struct owner_now now);
+void front_launch_lost(struct front *f, uint64_t cookie, struct owner_now now);
 
 /* Puts in the regions of a list such as "SIN,NRT,any". Key, size and
  * workload are there. False: refused here. */
@@ -121,9 +121,9 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
 void front_served_answer(struct front *f, const struct owner_answer *answer);
 void front_served_abandon(struct front *f);
 
-void front_sweep_turn(struct front *f, struct owner_now now);
+void front_sweep_tick(struct front *f, struct owner_now now);
 void front_sweep_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
-void front_sweep_not_sent(struct front *f, uint64_t ticket, struct owner_now now);
-void front_sweep_lost(struct front *f, uint64_t ticket, struct owner_now now);
+void front_sweep_not_sent(struct front *f, uint64_t cookie, struct owner_now now);
+void front_sweep_lost(struct front *f, uint64_t cookie, struct owner_now now);
 
 #endif

@@ -183,7 +183,7 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
                     "its launch was left unfinished");
         return;
     case OWNER_VM:
-    case OWNER_HELD:
+    case OWNER_EARMARKED:
     case OWNER_BOUND:
     case OWNER_VM_ELSEWHERE:
     case OWNER_DEAD:

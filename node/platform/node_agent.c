@@ -16,7 +16,7 @@
 #include "node/platform/host_probe.h"
 #include "node/platform/parts.h"
 #include "node/platform/storage/storage.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"
@@ -115,7 +115,7 @@ static void take_report(struct node *n, const struct agent_step *step, struct ow
 {
     const struct owner_call call = {.kind = step->action == AGENT_DESTROY ? OWNER_DESTROY
                                                                           : OWNER_OBSERVE,
-                                    .ticket = ticket_encode((struct ticket){.kind = TICKET_AGENT}),
+                                    .cookie = cookie_encode((struct cookie){.kind = COOKIE_AGENT}),
                                     .vm = step->vm.id,
                                     .seq = step->vm.seq,
                                     .turn = step->vm.turn,

@@ -11,7 +11,7 @@
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/parts.h"
 #include "node/platform/storage/volume_records.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/failover.h"
@@ -25,10 +25,10 @@ struct run {
     uint64_t volume_plans;
 };
 
-void node_launch_stored(void *user, uint64_t ticket, const struct fly_error *error)
+void node_launch_stored(void *user, uint64_t cookie, const struct fly_error *error)
 {
     struct node *n = user;
-    struct run *run = (struct run *)(uintptr_t)ticket;
+    struct run *run = (struct run *)(uintptr_t)cookie;
 
     run->error = *error;
     (void)platform_post(n, MAIL_CONTROL, MAIL_AGENT_STORED, run);
@@ -117,7 +117,7 @@ static bool is_declared(const struct node *n, const struct owner_call *call,
     const Fly__V1__AppProcess *p =
         app != NULL ? app_process_stored(app, w->release->number, w->release->digest) : NULL;
 
-    if (ticket_decode(call->ticket).kind != TICKET_APPS) {
+    if (cookie_decode(call->cookie).kind != COOKIE_APPS) {
         return w->n_volumes == 0;
     }
     return p != NULL && app_process_declares(p, w);
@@ -146,10 +146,10 @@ static bool take_release(const struct node *n, const Fly__V1__ReleasesReply *rep
     return true;
 }
 
-static void on_release(void *user, uint64_t ticket, const struct agent_told *told)
+static void on_release(void *user, uint64_t cookie, const struct agent_told *told)
 {
     struct node *n = user;
-    struct owner_call *call = (struct owner_call *)(uintptr_t)ticket;
+    struct owner_call *call = (struct owner_call *)(uintptr_t)cookie;
     Fly__V1__ReleasesReply *reply =
         fly__v1__releases_reply__unpack(NULL, told->bytes.size, told->bytes.data);
 

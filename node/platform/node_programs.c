@@ -6,7 +6,7 @@
 #include "node/platform/apps/host/front_failover.h"
 #include "node/platform/apps/host/host.h"
 #include "node/platform/parts.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/base/sleep_time.h"
@@ -222,7 +222,7 @@ int64_t node_programs_deadline(const struct node *n)
 void node_programs_turn(struct node *n, struct owner_now now)
 {
     const struct owner_call question = {
-        .kind = OWNER_DESTROY, .ticket = ticket_encode((struct ticket){.kind = TICKET_LEASE})};
+        .kind = OWNER_DESTROY, .cookie = cookie_encode((struct cookie){.kind = COOKIE_LEASE})};
 
     follow_clock(n, now.boot_ms);
     hurry_restarts(n, now.boot_ms);

@@ -153,7 +153,7 @@ void node_programs_tell(struct node *n, const struct slice_state *s);
 void node_programs_event(struct node *n, const struct event *event);
 void node_programs_turn(struct node *n, struct owner_now now);
 int64_t node_programs_deadline(const struct node *n);
-/* The answer to a TICKET_LEASE. */
+/* The answer to a COOKIE_LEASE. */
 void node_programs_proved(struct node *n, const struct owner_answer *answer, struct owner_now now);
 
 /* node_launch.c. router_config.run */

@@ -1,5 +1,5 @@
 /*
- * feature - one part of a node: its RPC methods, its state, and its work in each turn of the loop.
+ * feature - one part of a node: its RPC methods, its state, and its work in each tick of the loop.
  *
  * node/loop/features.c lists the cluster's features, and node/platform/hooks.c those of the app
  * platform. The node calls each hook of all features in that order, except that `abandon`, `close`
@@ -9,7 +9,7 @@
 #define FLY_NODE_SERVER_FEATURE_H
 
 #include "node/server/method.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 
 #define FEATURE_METHODS(...) ((const struct front_method *const[]){__VA_ARGS__, NULL})
 
@@ -23,14 +23,14 @@ struct feature {
      * after the last `destroy`. */
     size_t state_size;
     void (*create)(struct front *f);
-    void (*turn)(struct front *f, struct owner_now now);
-    /* When the feature needs its next turn, on the boot clock; INT64_MAX: never. */
+    void (*tick)(struct front *f, struct owner_now now);
+    /* When the feature needs its next tick, on the boot clock; INT64_MAX: never. */
     int64_t (*deadline)(const struct front *f);
     /* A slice's owner has answered a call. Every feature sees every answer, and picks by `kind`. */
-    void (*answer)(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
+    void (*answer)(struct front *f, enum cookie_kind kind, const struct owner_answer *answer,
                    struct owner_now now);
     /* Such a call gets no answer. `sent`: the call may have reached the owner. */
-    void (*unanswered)(struct front *f, enum ticket_kind kind, uint64_t ticket, bool sent,
+    void (*unanswered)(struct front *f, enum cookie_kind kind, uint64_t cookie, bool sent,
                        struct owner_now now);
 
     /* A shutdown has four steps. First the node refuses new calls, and `stop` ends open streams. */

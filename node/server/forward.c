@@ -116,10 +116,10 @@ static bool is_silence(const struct rpc_reply *reply)
            (reply->status == FLY_UNAVAILABLE && reply->detail.size == 0);
 }
 
-static void on_forwarded(void *user, uint64_t ticket, struct rpc_reply *reply)
+static void on_forwarded(void *user, uint64_t cookie, struct rpc_reply *reply)
 {
     struct forward *forward = user;
-    struct rpc_call *call = front_slot_give(&forward->front->served, ticket);
+    struct rpc_call *call = front_slot_give(&forward->front->served, cookie);
 
     if (call != NULL && forward->slice != 0 && is_silence(reply)) {
         refuse_unanswered(forward->front, call, forward->slice, reply->sent);
@@ -133,9 +133,9 @@ static void on_forwarded(void *user, uint64_t ticket, struct rpc_reply *reply)
 static bool begin_forward(struct front *f, struct rpc_call *call, struct remote_call remote,
                           forward_done *done, uint32_t slice)
 {
-    const uint64_t ticket = front_slot_take(&f->served, call);
+    const uint64_t cookie = front_slot_take(&f->served, call);
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         return false;
     }
     struct forward *forward = malloc(sizeof *forward);
@@ -143,10 +143,10 @@ static bool begin_forward(struct front *f, struct rpc_call *call, struct remote_
     *forward = (struct forward){.front = f, .done = done, .slice = slice};
     remote.parent = call;
     remote.as_user = true;
-    if (front_send(f, &remote, on_forwarded, forward, ticket)) {
+    if (front_send(f, &remote, on_forwarded, forward, cookie)) {
         return true;
     }
-    (void)front_slot_give(&f->served, ticket);
+    (void)front_slot_give(&f->served, cookie);
     free(forward);
     return false;
 }

@@ -9,11 +9,11 @@
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
 
-_Static_assert((int)FRONT_DIRECTS_MAX <= (int)TICKET_PLACES_MAX &&
-                   (int)FRONT_SERVED_MAX <= (int)TICKET_PLACES_MAX,
-               "a slot fits its ticket");
+_Static_assert((int)FRONT_DIRECTS_MAX <= (int)COOKIE_PLACES_MAX &&
+                   (int)FRONT_SERVED_MAX <= (int)COOKIE_PLACES_MAX,
+               "a slot fits its cookie");
 
-struct direct_table front_slots_make(enum ticket_kind kind, uint32_t max)
+struct direct_table front_slots_make(enum cookie_kind kind, uint32_t max)
 {
     struct direct_table t = {.kind = kind, .slots = calloc(max, sizeof *t.slots), .max = max};
 
@@ -21,10 +21,10 @@ struct direct_table front_slots_make(enum ticket_kind kind, uint32_t max)
     return t;
 }
 
-uint64_t front_slot_ticket(const struct direct_table *t, uint32_t i)
+uint64_t front_slot_cookie(const struct direct_table *t, uint32_t i)
 {
-    return ticket_encode(
-        (struct ticket){.kind = t->kind, .generation = t->slots[i].generation, .place = i});
+    return cookie_encode(
+        (struct cookie){.kind = t->kind, .generation = t->slots[i].generation, .place = i});
 }
 
 uint64_t front_slot_take(struct direct_table *t, struct rpc_call *call)
@@ -43,20 +43,20 @@ uint64_t front_slot_take(struct direct_table *t, struct rpc_call *call)
     slot->call = call;
     slot->generation++;
     slot->due_ms = 0;
-    return front_slot_ticket(t, (uint32_t)(slot - t->slots));
+    return front_slot_cookie(t, (uint32_t)(slot - t->slots));
 }
 
-struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t ticket)
+struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t cookie)
 {
-    const struct ticket of = ticket_decode(ticket);
+    const struct cookie of = cookie_decode(cookie);
 
     FLY_CHECK(of.kind == t->kind && of.place < t->fresh);
     return t->slots[of.place].generation == of.generation ? t->slots[of.place].call : NULL;
 }
 
-void front_slot_await(struct direct_table *t, uint64_t ticket, uint32_t slice, int64_t now_ms)
+void front_slot_await(struct direct_table *t, uint64_t cookie, uint32_t slice, int64_t now_ms)
 {
-    struct direct_slot *slot = &t->slots[ticket_decode(ticket).place];
+    struct direct_slot *slot = &t->slots[cookie_decode(cookie).place];
     const int64_t deadline_ms = rpc_call_deadline_ms(slot->call);
 
     slot->slice = slice;
@@ -66,14 +66,14 @@ void front_slot_await(struct direct_table *t, uint64_t ticket, uint32_t slice, i
     }
 }
 
-uint32_t front_slot_slice(const struct direct_table *t, uint64_t ticket)
+uint32_t front_slot_slice(const struct direct_table *t, uint64_t cookie)
 {
-    return t->slots[ticket_decode(ticket).place].slice;
+    return t->slots[cookie_decode(cookie).place].slice;
 }
 
-struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket)
+struct rpc_call *front_slot_give(struct direct_table *t, uint64_t cookie)
 {
-    const struct ticket of = ticket_decode(ticket);
+    const struct cookie of = cookie_decode(cookie);
 
     FLY_CHECK(of.kind == t->kind && of.place < t->fresh);
     struct direct_slot *slot = &t->slots[of.place];

@@ -15,7 +15,7 @@
 #include "node/server/feature.h"
 #include "node/server/front.h"
 #include "node/server/method.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "proto/base/list.h"
 
 enum {
@@ -46,7 +46,7 @@ struct direct_slot {
 /* All zero but for kind, slots and max: empty. A slot that was never needed is not touched, nor its
  * page. */
 struct direct_table {
-    enum ticket_kind kind; /* of its calls' tickets */
+    enum cookie_kind kind; /* of its calls' cookies */
     struct direct_slot *slots;
     uint32_t max;
     uint32_t fresh;     /* slots from here on were never used */
@@ -125,19 +125,19 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
 const struct gate_peer *front_user(const struct rpc_call *call);
 /* Its token, to be shown to owners; NULL: none. */
 const char *front_token(const struct rpc_call *call);
-struct direct_table front_slots_make(enum ticket_kind kind, uint32_t max);
-/* A ticket for the call; 0: all slots are taken. */
+struct direct_table front_slots_make(enum cookie_kind kind, uint32_t max);
+/* A cookie for the call; 0: all slots are taken. */
 uint64_t front_slot_take(struct direct_table *t, struct rpc_call *call);
-/* The ticket of slot i as it is used now. */
-uint64_t front_slot_ticket(const struct direct_table *t, uint32_t i);
-/* The call of a ticket, whose slot is free from now on; NULL: it was answered before. */
-struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket);
+/* The cookie of slot i as it is used now. */
+uint64_t front_slot_cookie(const struct direct_table *t, uint32_t i);
+/* The call of a cookie, whose slot is free from now on; NULL: it was answered before. */
+struct rpc_call *front_slot_give(struct direct_table *t, uint64_t cookie);
 /* The same, but the call keeps its slot. */
-struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t ticket);
+struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t cookie);
 /* Notes that the call waits for a slice, and makes it due shortly before its deadline. */
-void front_slot_await(struct direct_table *t, uint64_t ticket, uint32_t slice, int64_t now_ms);
+void front_slot_await(struct direct_table *t, uint64_t cookie, uint32_t slice, int64_t now_ms);
 /* The slot's `slice`, which stays until the slot is taken again. */
-uint32_t front_slot_slice(const struct direct_table *t, uint64_t ticket);
+uint32_t front_slot_slice(const struct direct_table *t, uint64_t cookie);
 /* Whether the slice here has the VM. */
 bool front_is_here(const struct front *f, uint64_t vm);
 /* `owner` (may be NULL), if it is another node and was shown the caller's token; else NULL. */

@@ -12,7 +12,7 @@ enum { OWNER_MS = 1500, LISTED_MAX = MACHINE_VMS_MAX + BOOKINGS_MAX };
 
 struct search {
     struct fanout fan;
-    uint64_t ticket; /* of the call, in front.served */
+    uint64_t cookie; /* of the call, in front.served */
     machine_vms_done *done;
     void *user;
     struct machine_vms machines[MACHINE_VMS_MACHINES];
@@ -78,7 +78,7 @@ static void on_done(struct fanout *fan)
 {
     struct search *s = FLY_CONTAINER(fan, struct search, fan);
 
-    s->done(fan->front, front_slot_give(&fan->front->served, s->ticket), s->machines, s->user);
+    s->done(fan->front, front_slot_give(&fan->front->served, s->cookie), s->machines, s->user);
     free(s);
 }
 
@@ -133,8 +133,8 @@ void machine_vms_fetch(struct front *f, struct rpc_call *call, const char *const
     struct search *s = calloc(1, sizeof *s);
 
     FLY_CHECK(s != NULL && count <= MACHINE_VMS_MACHINES);
-    s->ticket = front_slot_take(&f->served, call);
-    if (s->ticket == 0) {
+    s->cookie = front_slot_take(&f->served, call);
+    if (s->cookie == 0) {
         for (size_t i = 0; i < count; i++) {
             s->machines[i].incomplete = true;
         }

@@ -28,7 +28,7 @@ struct parts {
 struct held {
     struct fly_list link;
     struct front *front;
-    uint64_t ticket;
+    uint64_t cookie;
     uint64_t pipeline;
     size_t bytes;
     forward_done *done; /* of a forwarded part */
@@ -67,15 +67,15 @@ static struct held *hold(struct front *f, struct rpc_call *call, struct part par
         turn_away(call);
         return NULL;
     }
-    const uint64_t ticket = front_slot_take(&f->served, call);
-    if (ticket == 0) {
+    const uint64_t cookie = front_slot_take(&f->served, call);
+    if (cookie == 0) {
         front_refuse_overloaded(call, "calls");
         return NULL;
     }
     struct held *h = malloc(sizeof *h);
     FLY_CHECK(h != NULL);
     *h = (struct held){
-        .front = f, .ticket = ticket, .pipeline = part.pipeline, .bytes = part.ahead ? size : 0};
+        .front = f, .cookie = cookie, .pipeline = part.pipeline, .bytes = part.ahead ? size : 0};
     fly_list_init(&h->link);
     all->bytes += h->bytes;
     return h;
@@ -90,14 +90,14 @@ static void release(struct held *h)
 
 /* --- on an edge --- */
 
-static void on_forwarded(void *user, uint64_t ticket, struct rpc_reply *reply)
+static void on_forwarded(void *user, uint64_t cookie, struct rpc_reply *reply)
 {
     struct held *h = user;
     struct front *f = h->front;
     forward_done *done = h->done;
     const bool ahead = h->bytes > 0;
     const bool late = fly_clock_boot_ms() > h->late_ms;
-    struct rpc_call *call = front_slot_give(&f->served, ticket);
+    struct rpc_call *call = front_slot_give(&f->served, cookie);
 
     release(h);
     if (reply->status == FLY_OK) {
@@ -133,10 +133,10 @@ bool parts_forward(struct front *f, struct rpc_call *call, struct remote_call re
                  (remote.to != NULL ? SLOW_START_TRIPS * directory_distance_ms(remote.to) : 0);
     remote.parent = call;
     remote.as_user = true;
-    if (front_send(f, &remote, on_forwarded, h, h->ticket)) {
+    if (front_send(f, &remote, on_forwarded, h, h->cookie)) {
         return true;
     }
-    (void)front_slot_give(&f->served, h->ticket);
+    (void)front_slot_give(&f->served, h->cookie);
     release(h);
     return false;
 }
@@ -170,7 +170,7 @@ static void refuse_waiting_siblings(const struct held *of)
         struct held *h = FLY_CONTAINER(at, struct held, link);
         next = at->next;
         if (h->start != NULL && is_sibling(h, of)) {
-            struct rpc_call *call = front_slot_give(&f->served, h->ticket);
+            struct rpc_call *call = front_slot_give(&f->served, h->cookie);
             if (call != NULL) {
                 turn_away(call);
             }
@@ -195,24 +195,24 @@ void parts_serve(struct front *f, struct rpc_call *call, const char *subject, st
         h->start = start;
         return;
     }
-    start(f, h->ticket, h->subject);
+    start(f, h->cookie, h->subject);
 }
 
-static struct held *find(const struct front *f, uint64_t ticket)
+static struct held *find(const struct front *f, uint64_t cookie)
 {
     struct fly_list *all = &parts_of(f)->served;
 
     for (struct fly_list *at = all->next; at != all; at = at->next) {
-        if (FLY_CONTAINER(at, struct held, link)->ticket == ticket) {
+        if (FLY_CONTAINER(at, struct held, link)->cookie == cookie) {
             return FLY_CONTAINER(at, struct held, link);
         }
     }
     return NULL;
 }
 
-void parts_end(struct front *f, uint64_t ticket, bool failed)
+void parts_end(struct front *f, uint64_t cookie, bool failed)
 {
-    struct held *h = find(f, ticket);
+    struct held *h = find(f, cookie);
 
     if (h == NULL) {
         return;
@@ -222,7 +222,7 @@ void parts_end(struct front *f, uint64_t ticket, bool failed)
         next = NULL; /* it runs already, and the others follow it */
     }
     if (next != NULL) {
-        const struct rpc_call *call = front_slot_peek(&f->served, next->ticket);
+        const struct rpc_call *call = front_slot_peek(&f->served, next->cookie);
         if (failed || call == NULL || rpc_call_cancelled(call) || rpc_call_is_crowded(call)) {
             refuse_waiting_siblings(h);
             next = NULL;
@@ -232,7 +232,7 @@ void parts_end(struct front *f, uint64_t ticket, bool failed)
     if (next != NULL) {
         part_start *start = next->start;
         next->start = NULL;
-        start(f, next->ticket, next->subject);
+        start(f, next->cookie, next->subject);
     }
 }
 

@@ -33,12 +33,12 @@ uint32_t parts_window(const struct front *f, uint32_t most);
 bool parts_forward(struct front *f, struct rpc_call *call, struct remote_call remote,
                    struct part part, forward_done *done);
 
-/* Works on the call that has this ticket in f->served, and leads to one parts_end. */
-typedef void part_start(struct front *f, uint64_t ticket, const char *subject);
+/* Works on the call that has this cookie in f->served, and leads to one parts_end. */
+typedef void part_start(struct front *f, uint64_t cookie, const char *subject);
 /* Refuses the call, or runs `start` once the transfer's earlier parts have ended. */
 void parts_serve(struct front *f, struct rpc_call *call, const char *subject, struct part part,
                  part_start *start);
 /* After the call was answered. If the part has failed, those that wait behind it are refused. */
-void parts_end(struct front *f, uint64_t ticket, bool failed);
+void parts_end(struct front *f, uint64_t cookie, bool failed);
 
 #endif

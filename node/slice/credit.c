@@ -85,7 +85,7 @@ static const char *cordon_author(const struct reconcile *r, uint32_t slot, const
     if (slot != SLICE_NONE && reconcile_closes(r->marks[slot])) {
         return or_cluster(of_row);
     }
-    return closure_of(r, slot) == CLOSURE_CLAIM ? "" : CORDON_BY_CLUSTER;
+    return closure_of(r, slot) == CLOSURE_BID ? "" : CORDON_BY_CLUSTER;
 }
 
 static const char *uncordon_author(const struct reconcile *r, uint32_t slot, const char *of_row,
@@ -93,7 +93,7 @@ static const char *uncordon_author(const struct reconcile *r, uint32_t slot, con
 {
     const enum closure closure = closure_of(r, slot);
 
-    if (closure == CLOSURE_CLAIM) {
+    if (closure == CLOSURE_BID) {
         return "";
     }
     return or_cluster(

@@ -2,7 +2,7 @@
  * credit - whom the history names for a change that a round or a pass makes.
  *
  * A cordon or an uncordon without an author is internal, and the history does not show it. Only a
- * claim makes those. Any other has an admin's name, or else the cluster's. Pure.
+ * bid makes those. Any other has an admin's name, or else the cluster's. Pure.
  */
 #ifndef FLY_NODE_SLICE_CREDIT_H
 #define FLY_NODE_SLICE_CREDIT_H
@@ -10,7 +10,7 @@
 #include "node/slice/reconcile.h"
 
 /* Why a machine is cordoned, as far as this leader has seen. */
-enum closure { CLOSURE_UNKNOWN, CLOSURE_CLAIM, CLOSURE_ROW, CLOSURE_LEDGER, CLOSURE_DELETION };
+enum closure { CLOSURE_UNKNOWN, CLOSURE_BID, CLOSURE_ROW, CLOSURE_LEDGER, CLOSURE_DELETION };
 
 /* Whether the machine's row is deleted, and this leader has not noted that as its closure. */
 bool credit_is_new_deletion(const struct reconcile *r, uint32_t slot);

@@ -11,7 +11,7 @@
 #define FILE_NAME "downtime"
 
 enum {
-    TURN_EVERY_MS = 1000,
+    TICK_EVERY_MS = 1000,
     NOTE_BYTES = 5 * sizeof(uint64_t),
     /* A machine may boot with a saved date, and learn of its downtime from the network. */
     LATE_JUMP_MS = 3600000,
@@ -34,7 +34,7 @@ struct downtime {
     uint64_t stored_boot; /* of the note in the file; 0: the file has none */
     bool may_correct;
     int64_t led_ms;
-    int64_t turn_ms;
+    int64_t tick_ms;
 };
 
 static struct note read_note(const struct folder *folder)
@@ -117,7 +117,7 @@ void downtime_lead(struct downtime *d, const struct slice_state *state, bool sha
         shared && now.wall_ms - sum->wall_ms > TIMELINE_DOWNTIME_MS && clock_watch_is_settled();
 
     d->led_ms = now.boot_ms;
-    d->turn_ms = 0;
+    d->tick_ms = 0;
     if (is_pending(&d->note, sum)) {
         return;
     }
@@ -132,7 +132,7 @@ void downtime_allow_corrections(struct downtime *d)
 {
     if (!d->may_correct) {
         d->may_correct = true;
-        d->turn_ms = 0;
+        d->tick_ms = 0;
     }
 }
 
@@ -168,12 +168,12 @@ static void follow_note(struct downtime *d, struct owner *owner, struct owner_no
     }
 }
 
-void downtime_turn(struct downtime *d, struct owner *owner, struct owner_now now)
+void downtime_tick(struct downtime *d, struct owner *owner, struct owner_now now)
 {
-    if (now.boot_ms < d->turn_ms || !owner_ready(owner)) {
+    if (now.boot_ms < d->tick_ms || !owner_ready(owner)) {
         return;
     }
-    d->turn_ms = now.boot_ms + TURN_EVERY_MS;
+    d->tick_ms = now.boot_ms + TICK_EVERY_MS;
     if (d->note.boot != 0) {
         follow_note(d, owner, now);
     }

@@ -23,6 +23,6 @@ void downtime_lead(struct downtime *d, const struct slice_state *state, bool sha
 /* From now on, the owner may propose COMMAND_CLOCK. */
 void downtime_allow_corrections(struct downtime *d);
 /* Also has the owner log its time, and correct times that lie ahead. */
-void downtime_turn(struct downtime *d, struct owner *owner, struct owner_now now);
+void downtime_tick(struct downtime *d, struct owner *owner, struct owner_now now);
 
 #endif

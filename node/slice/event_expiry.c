@@ -45,7 +45,7 @@ static void drop_up_to(struct retain *ring, uint64_t seq)
                     oldest * entry_size);
 }
 
-void event_expiry_turn(struct event_expiry *expiry, struct retain *ring, uint64_t incarnation,
+void event_expiry_tick(struct event_expiry *expiry, struct retain *ring, uint64_t incarnation,
                        int64_t boot_ms)
 {
     struct event_mark *marks = expiry->marks;

@@ -30,8 +30,8 @@ struct event_expiry {
     struct event_mark marks[EVENT_EXPIRY_MARKS_MAX]; /* oldest first */
 };
 
-/* Cheap enough for every turn of the loop. The ring's memory must be private and anonymous. */
-void event_expiry_turn(struct event_expiry *expiry, struct retain *ring, uint64_t incarnation,
+/* Cheap enough for every tick of the loop. The ring's memory must be private and anonymous. */
+void event_expiry_tick(struct event_expiry *expiry, struct retain *ring, uint64_t incarnation,
                        int64_t boot_ms);
 
 #endif

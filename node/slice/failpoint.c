@@ -11,7 +11,7 @@ enum { TEXT_MAX = 512 };
 
 static const char *const names[FAILPOINT_COUNT] = {
     [FAILPOINT_EDGE_AFTER_OPEN] = "edge-after-open",
-    [FAILPOINT_EDGE_AFTER_HOLD] = "edge-after-hold",
+    [FAILPOINT_EDGE_AFTER_EARMARK] = "edge-after-earmark",
     [FAILPOINT_EDGE_AFTER_BIND] = "edge-after-bind",
     [FAILPOINT_EDGE_AFTER_COMMIT] = "edge-after-commit",
     [FAILPOINT_OWNER_BEFORE_APPEND] = "owner-before-append",

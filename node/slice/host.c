@@ -89,7 +89,7 @@ static void on_lead(void *user, uint64_t term)
     h->founded |= slice_totals(owner_state(h->owner))->tag == 0;
     downtime_lead(h->downtime, owner_state(h->owner), h->log.etcd != NULL, host_now());
     owner_lead(h->owner, term, host_random(), host_now());
-    host_turn(h, host_now()); /* or its first entry waits for the loop to wake by itself */
+    host_tick(h, host_now()); /* or its first entry waits for the loop to wake by itself */
 }
 
 static const char *recovers(const struct host *h)
@@ -427,7 +427,7 @@ void host_read_again(struct host *h, enum host_successor why, const char *state)
     }
 }
 
-/* --- calls and turns --- */
+/* --- calls and ticks --- */
 
 void host_want(struct host *h, bool wanted)
 {
@@ -440,7 +440,7 @@ void host_want(struct host *h, bool wanted)
 void host_call(struct host *h, const struct owner_call *call, struct owner_now now)
 {
     static const char doubts[] = "the slice's store may be an outdated copy: start all peers";
-    const bool is_disputed = (call->kind == OWNER_OPEN || call->kind == OWNER_HOLD) &&
+    const bool is_disputed = (call->kind == OWNER_OPEN || call->kind == OWNER_EARMARK) &&
                              h->config.etcd != NULL && etcd_is_disputed(h->config.etcd);
 
     if (h->owner != NULL && !is_disputed) {
@@ -448,7 +448,7 @@ void host_call(struct host *h, const struct owner_call *call, struct owner_now n
         owner_call(h->owner, call, now);
         return;
     }
-    const struct owner_answer refused = {.ticket = call->ticket,
+    const struct owner_answer refused = {.cookie = call->cookie,
                                          .kind = call->kind,
                                          .code = OWNER_REFUSED,
                                          .status = FLY_UNAVAILABLE,
@@ -519,7 +519,7 @@ static void watch_disk(struct host *h, struct owner_now now)
     }
 }
 
-void host_turn(struct host *h, struct owner_now now)
+void host_tick(struct host *h, struct owner_now now)
 {
     if (h->owner == NULL || !host_log_open(&h->log)) {
         return;
@@ -531,7 +531,7 @@ void host_turn(struct host *h, struct owner_now now)
         reopen_elsewhere(h);
         return;
     }
-    downtime_turn(h->downtime, h->owner, now);
+    downtime_tick(h->downtime, h->owner, now);
     owner_set_stamp(h->owner, choose_stamp_ms(h, now));
     host_owner_tick(h, now);
     host_hand_out(h);

@@ -109,14 +109,14 @@ bool host_awaits_store(const struct host *h, int64_t patience_ms, int64_t now_ms
 /* True once after the log in etcd has replaced the folder's. */
 bool host_take_adoption(struct host *h);
 
-/* One call to the owner; its answer comes through hooks.answer during host_turn, later or now. */
+/* One call to the owner; its answer comes through hooks.answer during host_tick, later or now. */
 void host_call(struct host *h, const struct owner_call *call, struct owner_now now);
-/* Expiries; hands out answers until none is left; appends what waits. Once or more per turn. */
-void host_turn(struct host *h, struct owner_now now);
+/* Expiries; hands out answers until none is left; appends what waits. Once or more per tick. */
+void host_tick(struct host *h, struct owner_now now);
 /* Boot ms of the next thing to do; INT64_MAX: none. */
 int64_t host_deadline(const struct host *h);
 /* The node has served, or has founded the slice, so the log may take this release's formats. Until
- * then it gets no snapshot. Call it in every turn: it also lets the owner bound its memory. */
+ * then it gets no snapshot. Call it in every tick: it also lets the owner bound its memory. */
 void host_allow_formats(struct host *h);
 /* The cluster has CHANGE_STEADY_STAMPS. */
 void host_allow_stamps(struct host *h);

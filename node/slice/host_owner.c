@@ -3,11 +3,11 @@
 #include <sys/mman.h>
 
 #include "node/etcd/etcd.h"
+#include "node/slice/cookie.h"
 #include "node/slice/core/state/snapshot.h"
 #include "node/slice/events_tell.h"
 #include "node/slice/host_parts.h"
 #include "node/slice/owner_memory.h"
-#include "node/slice/ticket.h"
 #include "node/slice/unproved.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -46,7 +46,7 @@ enum fly_status host_owner_make(struct host *h, struct fly_error *error)
         .tag = h->config.tag,
         .root_tag = h->config.root_tag,
         .flights_max = FLIGHTS_MAX,
-        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
         .events_max = EVENTS_MAX,
         .events_bytes_max = EVENTS_BYTES_MAX,
         .boot = host_random(),
@@ -73,10 +73,11 @@ void host_set_key_home(struct host *h, uint32_t tag)
 
 void host_owner_tick(struct host *h, struct owner_now now)
 {
-    owner_set_hold_life(h->owner, SLICE_HOLD_LIFE_MS +
-                                      (h->log.etcd != NULL ? etcd_patience_ms(h->config.etcd) : 0));
+    owner_set_earmark_life(h->owner,
+                           SLICE_EARMARK_LIFE_MS +
+                               (h->log.etcd != NULL ? etcd_patience_ms(h->config.etcd) : 0));
     owner_tick(h->owner, now);
-    event_expiry_turn(&h->expiry, owner_retained(h->owner),
+    event_expiry_tick(&h->expiry, owner_retained(h->owner),
                       slice_totals(host_state(h))->incarnation, now.boot_ms);
 }
 
@@ -162,7 +163,7 @@ static void skip_lost_numbers(struct host *h)
     const struct slice_totals *sum = slice_totals(host_state(h));
     const struct owner_call loss = {
         .kind = OWNER_LOSS,
-        .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
+        .cookie = cookie_encode((struct cookie){.kind = COOKIE_QUIET}),
         .incarnation = sum->incarnation,
         .seq = (h->rival.seq > sum->seq ? h->rival.seq : sum->seq) + 1,
         .skip = etcd_skip(h->config.etcd, h->rival.seq == 0 ? h->rescued_term : 0)};
@@ -172,7 +173,7 @@ static void skip_lost_numbers(struct host *h)
 
 static bool is_skip(const struct owner_answer *answer)
 {
-    return answer->kind == OWNER_LOSS && ticket_decode(answer->ticket).kind == TICKET_QUIET;
+    return answer->kind == OWNER_LOSS && cookie_decode(answer->cookie).kind == COOKIE_QUIET;
 }
 
 void host_hand_out(struct host *h)

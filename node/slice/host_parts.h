@@ -1,5 +1,5 @@
 /*
- * host_parts - the insides of a host: host.c (its log, opened and opened again, and its turns),
+ * host_parts - the insides of a host: host.c (its log, opened and opened again, and its ticks),
  * host_move.c (where the log is, and how it moves), host_adopt.c (a log in both places),
  * host_rival.c (a log in two stores) and host_owner.c (its owner, and what the log tells it).
  */

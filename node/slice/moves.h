@@ -3,8 +3,8 @@
  *
  * Peers often join one after another, and each join would take machines from every slice. The
  * machines therefore stay until the joins pause. A machine that has left is in no slice until its
- * new peer claims it, so only a part of a slice leaves at a time. Each part goes to as few peers as
- * possible, because a peer reads all slices after a claim. Pure.
+ * new peer bids for it, so only a part of a slice leaves at a time. Each part goes to as few peers
+ * as possible, because a peer reads all slices after a bid. Pure.
  */
 #ifndef FLY_NODE_SLICE_MOVES_H
 #define FLY_NODE_SLICE_MOVES_H
@@ -22,7 +22,7 @@ struct joins {
 
 void joins_note(struct joins *joins, uint32_t peer_count, size_t row_count, int64_t now_ms);
 
-/* The machines that may leave during one pass of claims.h. */
+/* The machines that may leave during one pass of bids.h. */
 struct moves {
     const struct assign_peers *peers;
     uint32_t receivers; /* they go to the first so many of `peers` */

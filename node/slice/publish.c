@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "node/ledger/core/cordons.h"
-#include "node/slice/claims.h"
+#include "node/slice/bids.h"
 
 enum { UNOWNED_NAMES_MAX = 8 };
 /* The flags of LEDGER_PEER, which are stored and sent. Without the first two, its past is unknown.
@@ -49,7 +49,7 @@ static struct ledger_entry describe_slot(const struct ledger *l, const struct re
         .flags = ledger_flags(l, r->slice, m->name),
         .cores = m->cores,
         .memory_bytes = m->memory_bytes};
-    uint32_t kept = e.flags & (LEDGER_NEW_ADDRESS | (settled ? 0 : LEDGER_CLAIMED));
+    uint32_t kept = e.flags & (LEDGER_NEW_ADDRESS | (settled ? 0 : LEDGER_BID));
 
     kept |= reconcile_closes(mark) ? 0 : fence_flag(l, m, &e);
     if (mark == RECONCILE_UNMARKED) {
@@ -141,7 +141,7 @@ static void publish_row(struct ledger *l, const struct reconcile *r, size_t plac
             return;
         }
         e.flags |= status_flag(row) | (row->source == INVENTORY_OWN ? LEDGER_NEW_ADDRESS : 0);
-        e.flags |= cordons_hold(l, r->slice, e.machine) ? LEDGER_CLAIMED : 0;
+        e.flags |= cordons_hold(l, r->slice, e.machine) ? LEDGER_BID : 0;
         ledger_put(l, e, wall_ms);
     } else if (place + 1 == r->inventory->host || row->unsized ||
                (namesake != SLICE_NONE && reconcile_row(r, namesake) == row)) {
@@ -184,7 +184,7 @@ void publish_cordons(struct ledger *l, const struct reconcile *r)
     const struct slice_state *s = reconcile_state(r);
 
     for (uint32_t slot = 0, count = slice_machine_slots(s); slot < count; slot++) {
-        const char *name = claims_is_selected(r, slot) ? slice_machine_at(s, slot)->name : "";
+        const char *name = bids_is_selected(r, slot) ? slice_machine_at(s, slot)->name : "";
         if (name[0] != '\0' && ledger_find(l, LEDGER_MACHINE, r->slice, name) != NULL) {
             cordons_follow(l, r->slice, name);
         }

@@ -1,8 +1,8 @@
 /*
  * publish - states in the ledger what a slice's leader knows of its machines and rows.
  *
- * The leader does this before each pass of claims.h. Whoever sees a claim in the slice's log and
- * then reads the leader's ledger therefore knows the claimed machine's address.
+ * The leader does this before each pass of bids.h. Whoever sees a bid in the slice's log and
+ * then reads the leader's ledger therefore knows the address of that bid.
  */
 #ifndef FLY_NODE_SLICE_PUBLISH_H
 #define FLY_NODE_SLICE_PUBLISH_H
@@ -12,7 +12,7 @@
 #include "node/slice/reconcile.h"
 
 /* The round must be over, and the slice must have an owner. `settled`: all other slices were read
- * after the last claim. `awaits_joins`: the rows of other slices' machines may still change peers.
+ * after the last bid. `awaits_joins`: the rows of other slices' machines may still change peers.
  */
 void publish_machines(struct ledger *l, const struct reconcile *r, const struct catalog *catalog,
                       bool settled, bool awaits_joins, int64_t wall_ms);

@@ -5,17 +5,17 @@
 
 #include "node/inventory/assign.h"
 #include "node/ledger/core/cordons.h"
+#include "node/slice/cookie.h"
 #include "node/slice/credit.h"
-#include "node/slice/ticket.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/teams.h"
 
-_Static_assert((int)INVENTORY_MACHINES_MAX <= (int)TICKET_PLACES_MAX &&
-                   (int)SLICE_MACHINES_MAX <= (int)TICKET_PLACES_MAX,
-               "a machine's place fits its ticket");
+_Static_assert((int)INVENTORY_MACHINES_MAX <= (int)COOKIE_PLACES_MAX &&
+                   (int)SLICE_MACHINES_MAX <= (int)COOKIE_PLACES_MAX,
+               "a machine's place fits its cookie");
 
 void reconcile_end(struct reconcile *r)
 {
@@ -306,15 +306,15 @@ bool reconcile_details_due(const struct reconcile *r)
 
 /* `kind` says whether `place` is one of the inventory or a slot of the slice. */
 static void change(struct reconcile *r, struct owner_now now, enum owner_machine_change what,
-                   enum ticket_kind kind, size_t place, const struct inventory_machine *m)
+                   enum cookie_kind kind, size_t place, const struct inventory_machine *m)
 {
-    const struct ticket ticket = {.kind = kind, .place = (uint32_t)place, .step = what};
+    const struct cookie cookie = {.kind = kind, .place = (uint32_t)place, .step = what};
     const struct machine_details details = details_of(r, m);
     const struct care_step care = {.action = CARE_SET_TIME, .seconds = m->clean_s};
     struct owner_call call = {.kind = OWNER_MACHINE,
                               .care = &care,
                               .details = &details,
-                              .ticket = ticket_encode(ticket),
+                              .cookie = cookie_encode(cookie),
                               .machine_change = what,
                               .cores = m->cores,
                               .memory_bytes = m->memory_bytes};
@@ -324,7 +324,7 @@ static void change(struct reconcile *r, struct owner_now now, enum owner_machine
     (void)cut_devices(r, &call.terms.devices);
     (void)fly_copy_string(call.name, sizeof call.name, m->name);
     (void)fly_copy_string(call.region, sizeof call.region, m->region);
-    credit_change(r, kind == TICKET_LISTED ? m : reconcile_row(r, (uint32_t)place), now.wall_ms,
+    credit_change(r, kind == COOKIE_LISTED ? m : reconcile_row(r, (uint32_t)place), now.wall_ms,
                   &call);
     r->waiting++;
     r->access.call(r->access.user, &call, now);
@@ -366,15 +366,15 @@ static void tell_listed(struct reconcile *r, const struct inventory_machine *m)
 }
 
 /* No other slice can have a host, whose name is unique, or the row of a cluster's only peer. */
-static void add_unclaimed(struct reconcile *r, struct owner_now now, size_t place,
-                          const struct inventory_machine *m)
+static void add_without_bid(struct reconcile *r, struct owner_now now, size_t place,
+                            const struct inventory_machine *m)
 {
     const bool is_host = place + 1 == r->inventory->host;
 
     if (is_host || (r->terms.alone && reconcile_lacks(r, place))) {
         const bool cordoned = m->cordoned || (!is_host && cordons_hold(r->terms.ledger, r->slice,
                                                                        assign_identity(m)));
-        change(r, now, cordoned ? OWNER_MACHINE_ADD_CORDONED : OWNER_MACHINE_ADD, TICKET_LISTED,
+        change(r, now, cordoned ? OWNER_MACHINE_ADD_CORDONED : OWNER_MACHINE_ADD, COOKIE_LISTED,
                place, m);
     }
 }
@@ -387,9 +387,9 @@ static bool has_applied_status(const struct reconcile *r, const struct inventory
 }
 
 /* At a new address, the machine may be one that an admin has cordoned, or that another slice has.
- * Peers get the cluster's file at different times, so its machines claim each new address. */
-static bool must_claim_address(const struct reconcile *r, const struct inventory_machine *m,
-                               uint32_t slot)
+ * Peers get the cluster's file at different times, so its machines bid for each new address. */
+static bool must_bid_for_address(const struct reconcile *r, const struct inventory_machine *m,
+                                 uint32_t slot)
 {
     const struct ledger_entry *e = ledger_find(r->terms.ledger, LEDGER_MACHINE, r->slice, m->name);
     const char *logged = slice_machine_details(reconcile_state(r), slot)->address;
@@ -417,7 +417,7 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
         (void)review_details(r, &m, slot);
         (void)review_devices(r, &m, slot);
         (void)review_clean(r, &m, slot);
-        add_unclaimed(r, now, place, &m);
+        add_without_bid(r, now, place, &m);
         return;
     }
     const struct slice_machine *there = slice_machine_at(s, slot);
@@ -434,24 +434,24 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
         tell_other_name(r, place, m.name);
     }
     mark_listed(r, place, &m, false);
-    if (must_claim_address(r, &m, slot)) {
-        r->has_claimed = true;
+    if (must_bid_for_address(r, &m, slot)) {
+        r->has_bid = true;
         if (!there->cordoned) {
-            credit_note_closure(r, slot, CLOSURE_CLAIM);
+            credit_note_closure(r, slot, CLOSURE_BID);
         }
-        change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
+        change(r, now, OWNER_MACHINE_CORDON, COOKIE_LISTED, place, &m);
     }
     if (review_details(r, &m, slot)) {
-        change(r, now, OWNER_MACHINE_DESCRIBE, TICKET_LISTED, place, &m);
+        change(r, now, OWNER_MACHINE_DESCRIBE, COOKIE_LISTED, place, &m);
     }
     if (review_devices(r, &m, slot)) {
-        change(r, now, OWNER_MACHINE_EQUIP, TICKET_LISTED, place, &m);
+        change(r, now, OWNER_MACHINE_EQUIP, COOKIE_LISTED, place, &m);
     }
     if (review_clean(r, &m, slot)) {
-        change(r, now, OWNER_MACHINE_CARE, TICKET_LISTED, place, &m);
+        change(r, now, OWNER_MACHINE_CARE, COOKIE_LISTED, place, &m);
     }
     if (m.cordoned && !there->cordoned && !has_applied_status(r, &m)) {
-        change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
+        change(r, now, OWNER_MACHINE_CORDON, COOKIE_LISTED, place, &m);
     }
     if (strcmp(there->region, m.region) != 0) {
         fly_log_warn("inventory.moved", F_STR("machine", m.name), F_STR("from", there->region),
@@ -460,7 +460,7 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
                                    "in the other region"));
         refuse(r, &m, "a machine cannot change its region");
     } else if (there->cores != m.cores || there->memory_bytes != m.memory_bytes) {
-        change(r, now, OWNER_MACHINE_RESIZE, TICKET_LISTED, place, &m);
+        change(r, now, OWNER_MACHINE_RESIZE, COOKIE_LISTED, place, &m);
     }
 }
 
@@ -475,7 +475,7 @@ static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slo
     (void)fly_copy_string(m.name, sizeof m.name, there->name);
     if (r->marks[slot] >= RECONCILE_DELETED &&
         (machine_is_unused(there) || inventory_match_successor(r->match, slot) != SLICE_NONE)) {
-        change(r, now, OWNER_MACHINE_REMOVE, TICKET_MACHINE, slot, &m);
+        change(r, now, OWNER_MACHINE_REMOVE, COOKIE_MACHINE, slot, &m);
         return;
     }
     if (place == SLICE_NONE || must_leave_alone(r, m.name, &r->inventory->machines[place])) {
@@ -487,10 +487,10 @@ static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slo
     fly_log_warn("machine.doubled", F_STR("machine", m.name), F_STR("same_as", same.name),
                  F_STR("effect", "cordoned; the machine is removed once it has no VMs"));
     if (!there->cordoned) {
-        change(r, now, OWNER_MACHINE_CORDON, TICKET_MACHINE, slot, &m);
+        change(r, now, OWNER_MACHINE_CORDON, COOKIE_MACHINE, slot, &m);
     }
     if (there->cores != m.cores || there->memory_bytes != m.memory_bytes) {
-        change(r, now, OWNER_MACHINE_RESIZE, TICKET_MACHINE, slot, &m);
+        change(r, now, OWNER_MACHINE_RESIZE, COOKIE_MACHINE, slot, &m);
     }
 }
 
@@ -540,12 +540,12 @@ bool reconcile_step(struct reconcile *r, struct owner_now now)
     return true;
 }
 
-void reconcile_claim(struct reconcile *r, size_t place, struct owner_now now)
+void reconcile_bid(struct reconcile *r, size_t place, struct owner_now now)
 {
     (void)review_details(r, &r->inventory->machines[place], SLICE_NONE);
     (void)review_devices(r, &r->inventory->machines[place], SLICE_NONE);
     (void)review_clean(r, &r->inventory->machines[place], SLICE_NONE);
-    change(r, now, OWNER_MACHINE_ADD_CORDONED, TICKET_LISTED, place,
+    change(r, now, OWNER_MACHINE_ADD_CORDONED, COOKIE_LISTED, place,
            &r->inventory->machines[place]);
 }
 
@@ -555,19 +555,19 @@ void reconcile_change(struct reconcile *r, uint32_t slot, enum owner_machine_cha
     struct inventory_machine m = {.cores = 0};
 
     (void)fly_copy_string(m.name, sizeof m.name, slice_machine_at(reconcile_state(r), slot)->name);
-    change(r, now, what, TICKET_MACHINE, slot, &m);
+    change(r, now, what, COOKIE_MACHINE, slot, &m);
 }
 
-static void machine_of(const struct reconcile *r, struct ticket t, struct inventory_machine *out)
+static void machine_of(const struct reconcile *r, struct cookie t, struct inventory_machine *out)
 {
     const struct slice_state *s = state_of(r);
 
     *out = (struct inventory_machine){.name = ""};
-    if (t.kind == TICKET_LISTED && r->match != NULL) {
+    if (t.kind == COOKIE_LISTED && r->match != NULL) {
         inventory_match_wanted(r->match, t.place, out);
-    } else if (t.kind == TICKET_LISTED) {
+    } else if (t.kind == COOKIE_LISTED) {
         *out = r->inventory->machines[t.place];
-    } else if (t.kind == TICKET_MACHINE && s != NULL) {
+    } else if (t.kind == COOKIE_MACHINE && s != NULL) {
         (void)fly_copy_string(out->name, sizeof out->name, slice_machine_at(s, t.place)->name);
     }
 }
@@ -580,8 +580,8 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
         [OWNER_MACHINE_UNCORDON] = "uncordon", [OWNER_MACHINE_ADD_CORDONED] = "add",
         [OWNER_MACHINE_DESCRIBE] = "label",    [OWNER_MACHINE_EQUIP] = "devices",
         [OWNER_MACHINE_CARE] = "clean"};
-    const struct ticket ticket = ticket_decode(answer->ticket);
-    const enum owner_machine_change what = (enum owner_machine_change)ticket.step;
+    const struct cookie cookie = cookie_decode(answer->cookie);
+    const enum owner_machine_change what = (enum owner_machine_change)cookie.step;
     const bool adds = what == OWNER_MACHINE_ADD || what == OWNER_MACHINE_ADD_CORDONED;
     struct inventory_machine m;
 
@@ -595,12 +595,12 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
     if (r->interrupted) { /* the match may refer to the state of a former owner */
         return;
     }
-    machine_of(r, ticket, &m);
+    machine_of(r, cookie, &m);
     if (answer->code == OWNER_DONE_OK) {
         if (adds) {
-            mark_listed(r, ticket.place, &m, false);
+            mark_listed(r, cookie.place, &m, false);
             credit_note_closure(r, slice_machine_find(state_of(r), m.name),
-                                what == OWNER_MACHINE_ADD ? CLOSURE_UNKNOWN : CLOSURE_CLAIM);
+                                what == OWNER_MACHINE_ADD ? CLOSURE_UNKNOWN : CLOSURE_BID);
         }
         r->changes++;
         r->counts.added += adds;
@@ -611,10 +611,10 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
     } else {
         const char *reason = answer->text != NULL ? answer->text : "no such machine";
         if (adds) {
-            r->barred[ticket.place] = true;
+            r->barred[cookie.place] = true;
         } else if ((what == OWNER_MACHINE_RESIZE || what == OWNER_MACHINE_EQUIP) &&
-                   ticket.kind == TICKET_LISTED && ticket.place + 1 != r->inventory->host) {
-            mark_listed(r, ticket.place, &m, true);
+                   cookie.kind == COOKIE_LISTED && cookie.place + 1 != r->inventory->host) {
+            mark_listed(r, cookie.place, &m, true);
         }
         refuse(r, &m, reason);
         fly_log_warn("inventory.refused", F_STR("change", words[what]), F_STR("machine", m.name),

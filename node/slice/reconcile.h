@@ -7,7 +7,7 @@
  * slice is meant inventory_match.h tells: not always the one of that name.
  *
  * A round makes the changes that concern only this slice. Whether a row may be added or a machine
- * uncordoned depends on the other slices, so node/slice/claims.h does that after the round. Pure,
+ * uncordoned depends on the other slices, so node/slice/bids.h does that after the round. Pure,
  * but uses the heap and logs.
  */
 #ifndef FLY_NODE_SLICE_RECONCILE_H
@@ -87,7 +87,7 @@ struct reconcile {
     size_t next_machine;                 /* of the inventory */
     uint8_t marks[SLICE_MACHINES_MAX];   /* by slot: enum reconcile_mark */
     uint32_t places[SLICE_MACHINES_MAX]; /* by slot: its row's place + 1; 0: it has none */
-    uint8_t reviews[SLICE_MACHINES_MAX]; /* by slot: claims.c's enum review */
+    uint8_t reviews[SLICE_MACHINES_MAX]; /* by slot: bids.c's enum review */
     bool barred[INVENTORY_MACHINES_MAX]; /* by place: the row must not be added */
     uint32_t waiting;                    /* calls not answered yet */
     uint32_t changes;                    /* that have succeeded */
@@ -96,7 +96,7 @@ struct reconcile {
     char refusal[FLY_NAME_SIZE * 2]; /* why the first refused row was refused */
     uint32_t refused_line;
     bool has_kept_clean;  /* one warning serves a round */
-    bool has_claimed;     /* a machine has got a new address, and opens like a claimed one */
+    bool has_bid;         /* a machine has got a new address, and opens as after a bid */
     bool undecided;       /* a machine waits for the current rows */
     bool details_due;     /* the log could not take the labels or the address of a row yet */
     bool devices_due;     /* likewise its devices */
@@ -128,10 +128,10 @@ bool reconcile_devices_fit(const struct reconcile *r, uint32_t slot);
 /* Whether the slice should add the row at this place, and has not yet. */
 bool reconcile_lacks(const struct reconcile *r, size_t place);
 /* These two are for the time after a round, and need an owner. The first adds a row cordoned. */
-void reconcile_claim(struct reconcile *r, size_t place, struct owner_now now);
+void reconcile_bid(struct reconcile *r, size_t place, struct owner_now now);
 void reconcile_change(struct reconcile *r, uint32_t slot, enum owner_machine_change what,
                       struct owner_now now);
-/* To tickets of the kinds LISTED and MACHINE. */
+/* To cookies of the kinds LISTED and MACHINE. */
 void reconcile_answer(struct reconcile *r, const struct owner_answer *answer);
 
 #endif

@@ -115,7 +115,7 @@ static void begin_round(struct rounds *a, int64_t now_ms)
         .user = a,
         .closures = a->closures};
 
-    a->pass.claimed |= r->has_claimed; /* of a round that was interrupted */
+    a->pass.has_bid |= r->has_bid; /* of a round that was interrupted */
     reconcile_end(r);
     reconcile_begin(r, &a->assignment.rows, select_rows(a), a->slice, terms);
     if (a->report_ms != 0) {
@@ -173,14 +173,13 @@ static void begin_pass(struct rounds *a, struct owner_now now)
     const struct other_slices others = survey(a, now.boot_ms);
     const struct duplicate_view before = a->pass.view;
 
-    a->pass = (struct claims_pass){.view = {.catalog = a->node->catalog,
-                                            .slice = a->tag,
-                                            .heard = others.complete && others.unheard == 0,
-                                            .fresh = others.complete && others.unread == 0},
-                                   .misses_peers = a->misses_peers};
+    a->pass = (struct bids_pass){.view = {.catalog = a->node->catalog,
+                                          .slice = a->tag,
+                                          .heard = others.complete && others.unheard == 0,
+                                          .fresh = others.complete && others.unread == 0},
+                                 .misses_peers = a->misses_peers};
     a->awaits_joins = a->sources.file != 0 && now.boot_ms < a->joins.until_ms;
-    a->pass.is_partial =
-        allows_partial_pass(a, before) && claims_select(a->reconcile, a->published);
+    a->pass.is_partial = allows_partial_pass(a, before) && bids_select(a->reconcile, a->published);
     a->pass.moves = a->awaits_joins || a->pass.is_partial
                         ? (struct moves){.peers = &a->peers}
                         : moves_plan(a->reconcile, &a->peers, a->node->catalog);
@@ -232,7 +231,7 @@ static void offer(const struct rounds *a, int64_t wall_ms)
 
 static void describe_waiting(struct rounds *a)
 {
-    const struct claims_waiting *w = &a->pass.waiting;
+    const struct bids_waiting *w = &a->pass.waiting;
     char text[sizeof a->waiting] = "";
     size_t used = 0;
 
@@ -264,7 +263,7 @@ static void end_pass(struct rounds *a, struct owner_now now)
     if (!a->pass.is_partial) {
         a->is_settled = !a->pass.pending && !a->pass.has_fenced;
     }
-    if (a->pass.claimed) {
+    if (a->pass.has_bid) {
         refresh(a);
         a->report_ms = now_ms + ANSWER_MS;
     }
@@ -291,7 +290,7 @@ static bool needs_pass(const struct rounds *a)
     return a->pass.pending || !a->pass.view.fresh || a->report_ms != 0 || has_news(a);
 }
 
-/* --- each turn --- */
+/* --- each tick --- */
 
 /* No machine leaves for a new peer yet, so a round would find nothing to do. */
 static bool awaits_further_joins(const struct rounds *a, int64_t now_ms)
@@ -330,7 +329,7 @@ static void look_for_new_rows(struct rounds *a, int64_t now_ms)
     }
 }
 
-void rounds_turn(struct rounds *a, struct owner_now now)
+void rounds_tick(struct rounds *a, struct owner_now now)
 {
     struct reconcile *r = a->reconcile;
 
@@ -356,9 +355,9 @@ void rounds_turn(struct rounds *a, struct owner_now now)
         begin_round(a, now.boot_ms);
     }
     if (a->state == ROUNDS_ROUND && reconcile_step(r, now)) {
-        /* A cordoned machine may be a claim that a restart or an interruption has left. */
-        if (a->pass.view.catalog == NULL || a->pass.claimed || r->has_claimed) {
-            r->has_claimed = false;
+        /* A cordoned machine may be a bid that a restart or an interruption has left. */
+        if (a->pass.view.catalog == NULL || a->pass.has_bid || r->has_bid) {
+            r->has_bid = false;
             refresh(a);
         }
         begin_pass(a, now);
@@ -368,10 +367,10 @@ void rounds_turn(struct rounds *a, struct owner_now now)
     if (a->state != ROUNDS_PASS) {
         return;
     }
-    if (claims_step(&a->pass, r, now)) {
+    if (bids_step(&a->pass, r, now)) {
         end_pass(a, now);
     }
-    a->claiming = a->node->in_cluster && (a->pass.claimed || !a->pass.view.fresh);
+    a->bidding = a->node->in_cluster && (a->pass.has_bid || !a->pass.view.fresh);
 }
 
 int64_t rounds_deadline(const struct rounds *a)

@@ -1,7 +1,7 @@
 /*
  * rounds - keeps the machines of one slice in line with their rows, on the node that leads it.
  *
- * A round of reconcile.h runs whenever the slice's rows may have changed. Passes of claims.h follow
+ * A round of reconcile.h runs whenever the slice's rows may have changed. Passes of bids.h follow
  * for as long as another slice could give a machine up, and each begins with publish.h. A node that
  * stands in for the slice's peer offers the cluster's machines once it has applied the current rows
  * and cordons.
@@ -15,7 +15,7 @@
 #include "node/inventory/assign.h"
 #include "node/inventory/row_authors.h"
 #include "node/ledger/core/ledger_exchange.h"
-#include "node/slice/claims.h"
+#include "node/slice/bids.h"
 
 /* This node's copy of the cluster's file, as node/cluster_file/cluster_file.h describes it. */
 struct rounds_file {
@@ -30,7 +30,7 @@ struct other_slices {
     uint32_t count;
     bool complete;    /* this node knows every slice */
     uint32_t unheard; /* a slice that has not been heard lately */
-    uint32_t unread;  /* a slice that has not answered since the last claim */
+    uint32_t unread;  /* a slice that has not answered since the last bid */
 };
 
 enum slice_tenure {
@@ -99,7 +99,7 @@ struct rounds {
     enum { ROUNDS_DUE, ROUNDS_ROUND, ROUNDS_PAUSE, ROUNDS_PASS } state;
     int64_t due_ms;    /* of the next round or pass */
     int64_t report_ms; /* the round's result is logged by then; 0: it has been */
-    struct claims_pass pass;
+    struct bids_pass pass;
     uint64_t version; /* of the catalog when the pass began */
     uint64_t layout;  /* likewise catalog_layout_version */
     bool is_settled;  /* the last whole pass has left nothing to do */
@@ -107,11 +107,11 @@ struct rounds {
     uint32_t silent;  /* a slice that had not answered by then */
 
     bool has_applied;               /* the result of a round has been logged */
-    bool claiming;                  /* for catalog_slice_state */
+    bool bidding;                   /* for catalog_slice_state */
     char waiting[GOSSIP_NOTE_SIZE]; /* why machines wait; "": none does */
 };
 
-void rounds_turn(struct rounds *a, struct owner_now now);
+void rounds_tick(struct rounds *a, struct owner_now now);
 int64_t rounds_deadline(const struct rounds *a);
 /* The node has read its own files again. */
 void rounds_reload(struct rounds *a);

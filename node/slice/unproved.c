@@ -12,12 +12,13 @@ struct unproved {
     struct vm others[];
 };
 
-/* A hold means nothing before it is committed, and where there is no room another slice is asked.
+/* An earmark means nothing before it is committed, and where there is no room another slice is
+ * asked.
  */
 bool unproved_is(const struct owner_answer *answer)
 {
     return !answer->logged && answer->code != OWNER_REFUSED && answer->code != OWNER_UNKNOWN &&
-           answer->code != OWNER_HELD && answer->code != OWNER_ELSEWHERE &&
+           answer->code != OWNER_EARMARKED && answer->code != OWNER_ELSEWHERE &&
            answer->code != OWNER_BUSY;
 }
 
@@ -53,7 +54,7 @@ struct owner_answer *unproved_give_up(struct fly_list *held)
 
     if (answer != NULL) {
         *answer = (struct owner_answer){
-            .ticket = answer->ticket, .kind = answer->kind, .code = OWNER_UNKNOWN};
+            .cookie = answer->cookie, .kind = answer->kind, .code = OWNER_UNKNOWN};
     }
     return answer;
 }

@@ -215,7 +215,7 @@ static void create(struct front *f)
     router_set_key_home(f->config.router, successor_home(a));
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct successor_state *s = successor_state(f);
 
@@ -253,7 +253,7 @@ const struct feature successor_feature = {
     .methods = FEATURE_METHODS(methods),
     .state_size = sizeof(struct successor_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .destroy = destroy,
 };

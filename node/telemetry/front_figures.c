@@ -147,7 +147,7 @@ void front_unwatch_node(struct front *f)
     f->exports_metrics = false;
 }
 
-static void front_figures_turn(struct front *f, struct owner_now now)
+static void front_figures_tick(struct front *f, struct owner_now now)
 {
     struct owner *owner = f->host != NULL ? host_owner(f->host) : NULL;
     const bool leads = owner != NULL && owner_quarantined(owner) == NULL;
@@ -185,6 +185,6 @@ extern const struct front_method trace_methods[];
 const struct feature monitoring_feature = {
     .methods = FEATURE_METHODS(trace_methods),
     .state_size = sizeof(struct monitoring_state),
-    .turn = front_figures_turn,
+    .tick = front_figures_tick,
     .deadline = front_figures_deadline,
 };

@@ -28,7 +28,7 @@ struct found_step {
 
 struct gathering {
     struct front *front;
-    uint64_t ticket;
+    uint64_t cookie;
     struct fanout fan;
     size_t count;
     struct found_step steps[ALL_MAX];
@@ -128,7 +128,7 @@ static void on_all_replies(struct fanout *fan)
     char *silent[SILENT_MAX];
     ProtobufCBinaryData traces[STEPS_TRACES_MAX];
 
-    struct rpc_call *call = front_slot_give(&g->front->served, g->ticket);
+    struct rpc_call *call = front_slot_give(&g->front->served, g->cookie);
     qsort(g->steps, g->count, sizeof *g->steps, in_time);
     for (size_t i = 0; i < g->count; i++) {
         g->steps[i].pb.node = g->steps[i].node;
@@ -184,16 +184,16 @@ static void everywhere(struct front *f, struct rpc_call *call, const Fly__V1__Tr
 {
     static struct step_taken taken[STEPS_FOUND_MAX]; /* the loop's thread only */
     const struct directory *d = f->config.directory;
-    uint64_t ticket = front_slot_take(&f->served, call);
-    struct gathering *g = ticket != 0 ? calloc(1, sizeof *g) : NULL;
+    uint64_t cookie = front_slot_take(&f->served, call);
+    struct gathering *g = cookie != 0 ? calloc(1, sizeof *g) : NULL;
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_refuse_overloaded(call, "calls");
         return;
     }
     FLY_CHECK(g != NULL);
     g->front = f;
-    g->ticket = ticket;
+    g->cookie = cookie;
     g->fan = fanout_begin(f, on_reply, on_all_replies);
     g->trace_count = steps_find_vm(f->steps, vm, g->traces);
     size_t own = vm == 0 ? steps_find(f->steps, q->trace.data, taken) : 0;

@@ -16,7 +16,7 @@ enum { RESULTS_MAX = 256 };
 
 struct report {
     struct fanout fan;
-    uint64_t ticket;
+    uint64_t cookie;
     uint32_t unreachable;
 };
 
@@ -52,7 +52,7 @@ static uint32_t propose(struct front *f, const struct front_request *in, uint32_
                         const Fly__V1__ReportChecksRequest *q)
 {
     const struct owner *owner = router_owner(f->config.router, slice);
-    const uint64_t quiet = ticket_encode((struct ticket){.kind = TICKET_QUIET});
+    const uint64_t quiet = cookie_encode((struct cookie){.kind = COOKIE_QUIET});
     struct care_step step;
 
     if (!owner_ready(owner) || owner_quarantined(owner) != NULL) {
@@ -98,7 +98,7 @@ static void on_reply(struct fanout *fan, uint64_t count, const struct rpc_reply 
 static void on_done(struct fanout *fan)
 {
     struct report *report = FLY_CONTAINER(fan, struct report, fan);
-    struct rpc_call *call = front_slot_give(&fan->front->served, report->ticket);
+    struct rpc_call *call = front_slot_give(&fan->front->served, report->cookie);
 
     if (call != NULL) {
         reply(call, report->unreachable);
@@ -164,14 +164,14 @@ static void serve(struct front *f, const struct front_request *in)
             return;
         }
     }
-    const uint64_t ticket = front_slot_take(&f->served, in->call);
-    if (ticket == 0) {
+    const uint64_t cookie = front_slot_take(&f->served, in->call);
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "calls");
         return;
     }
     struct report *report = malloc(sizeof *report);
     FLY_CHECK(report != NULL);
-    *report = (struct report){.fan = fanout_begin(f, on_reply, on_done), .ticket = ticket};
+    *report = (struct report){.fan = fanout_begin(f, on_reply, on_done), .cookie = cookie};
     send_parts(report, in, slices);
     fanout_release(&report->fan);
 }

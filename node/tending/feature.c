@@ -7,13 +7,13 @@ enum { STEPS_MAX = 4096 };
 
 static void create(struct front *f)
 {
-    tending_state(f)->steps = front_slots_make(TICKET_CARE, STEPS_MAX);
+    tending_state(f)->steps = front_slots_make(COOKIE_CARE, STEPS_MAX);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
-    tenders_turn(f, now);
-    tending_status_turn(f, now);
+    tenders_tick(f, now);
+    tending_status_tick(f, now);
 }
 
 static int64_t deadline(const struct front *f)
@@ -21,11 +21,11 @@ static int64_t deadline(const struct front *f)
     return tending_state(f)->wants_figures ? 0 : tenders_deadline(f);
 }
 
-static void on_answer(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
+static void on_answer(struct front *f, enum cookie_kind kind, const struct owner_answer *answer,
                       struct owner_now now)
 {
     (void)now;
-    if (kind == TICKET_CARE) {
+    if (kind == COOKIE_CARE) {
         tending_step_answer(f, answer);
     }
 }
@@ -42,7 +42,7 @@ static void abandon(struct front *f, struct owner_now now)
     (void)now;
     tenders_stop(f);
     for (uint32_t i = 0; i < steps->fresh; i++) {
-        tending_step_answer(f, &(struct owner_answer){.ticket = front_slot_ticket(steps, i),
+        tending_step_answer(f, &(struct owner_answer){.cookie = front_slot_cookie(steps, i),
                                                       .code = OWNER_UNKNOWN});
     }
 }
@@ -57,7 +57,7 @@ const struct feature tending_feature = {
                                tending_status_methods),
     .state_size = sizeof(struct tending_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .answer = on_answer,
     .stop = tenders_stop,

@@ -55,7 +55,7 @@ static inline struct tending_state *tending_state(const struct front *f)
 uint32_t tending_locate(const struct front *f, const char *name, struct catalog_machine *out);
 /* The owner must be here. */
 void tending_propose(struct front *f, uint32_t slice, const struct front_request *in,
-                     const char *machine, const struct care_step *step, uint64_t ticket);
+                     const char *machine, const struct care_step *step, uint64_t cookie);
 /* False: the output is refused here. */
 bool tending_take_output(struct rpc_call *call, const char *text, struct care_step *step);
 void tending_step_answer(struct front *f, const struct owner_answer *answer);
@@ -63,11 +63,11 @@ void tending_step_answer(struct front *f, const struct owner_answer *answer);
 /* status.c */
 
 /* Begins the survey that tending_read_figures has asked for. */
-void tending_status_turn(struct front *f, struct owner_now now);
+void tending_status_tick(struct front *f, struct owner_now now);
 
 /* tenders.c */
 
-void tenders_turn(struct front *f, struct owner_now now);
+void tenders_tick(struct front *f, struct owner_now now);
 int64_t tenders_deadline(const struct front *f);
 void tenders_stop(struct front *f);
 /* Whether this edge hears too little of the peers to know which machines need care. */

@@ -22,7 +22,7 @@ enum {
 
 struct survey {
     struct fanout fan;
-    uint64_t ticket; /* 0: it is for the figures */
+    uint64_t cookie; /* 0: it is for the figures */
     struct pool pool;
     Fly__V1__TendingStatusReply reply;
     Fly__V1__Tender *tenders[TENDERS_MAX];
@@ -150,10 +150,10 @@ static void on_done(struct fanout *fan)
 {
     struct survey *s = FLY_CONTAINER(fan, struct survey, fan);
     const struct front *f = fan->front;
-    struct rpc_call *call = s->ticket != 0 ? front_slot_give(&fan->front->served, s->ticket) : NULL;
+    struct rpc_call *call = s->cookie != 0 ? front_slot_give(&fan->front->served, s->cookie) : NULL;
     const int64_t wall_ms = front_wall_ms(f, host_now());
     uint32_t tags[STREAMS_MAX];
-    const uint32_t count = call != NULL || s->ticket == 0 ? front_slices_from(f, 0, tags) : 0;
+    const uint32_t count = call != NULL || s->cookie == 0 ? front_slices_from(f, 0, tags) : 0;
     struct catalog_machine m;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -166,7 +166,7 @@ static void on_done(struct fanout *fan)
     }
     if (call != NULL) {
         rpc_call_reply(call, &s->reply.base);
-    } else if (s->ticket == 0) {
+    } else if (s->cookie == 0) {
         keep_figures(f, s);
     }
     survey_destroy(s);
@@ -193,13 +193,13 @@ static void on_reply(struct fanout *fan, uint64_t name, const struct rpc_reply *
     }
 }
 
-static void survey_edges(struct front *f, uint64_t ticket, int64_t now_ms)
+static void survey_edges(struct front *f, uint64_t cookie, int64_t now_ms)
 {
     const Fly__V1__TendersRequest q = FLY__V1__TENDERS_REQUEST__INIT;
     const struct directory *d = f->config.directory;
     struct survey *s = survey_create(f, now_ms);
 
-    s->ticket = ticket;
+    s->cookie = cookie;
     s->fan = fanout_begin(f, on_reply, on_done);
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
@@ -220,12 +220,12 @@ static void survey_edges(struct front *f, uint64_t ticket, int64_t now_ms)
 
 static void serve(struct front *f, const struct front_request *in)
 {
-    const uint64_t ticket = front_slot_take(&f->served, in->call);
+    const uint64_t cookie = front_slot_take(&f->served, in->call);
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "calls");
     } else {
-        survey_edges(f, ticket, in->now.boot_ms);
+        survey_edges(f, cookie, in->now.boot_ms);
     }
 }
 
@@ -242,7 +242,7 @@ bool tending_read_figures(const struct front *f, struct owner_now now, struct te
     return now.boot_ms < state->figures_until_ms;
 }
 
-void tending_status_turn(struct front *f, struct owner_now now)
+void tending_status_tick(struct front *f, struct owner_now now)
 {
     struct tending_state *state = tending_state(f);
 

@@ -46,17 +46,17 @@ static struct order order_of(const ProtobufCMessage *request)
     if (request->descriptor == rpc_tending_claim.request) {
         const Fly__V1__ClaimCleaningRequest *q = (const void *)request;
         return (struct order){
-            q->machine, {.action = CARE_CLAIM, .claim = q->claim, .seconds = q->lease_s}, ""};
+            q->machine, {.action = CARE_LEASE, .lease = q->claim, .seconds = q->lease_s}, ""};
     }
     if (request->descriptor == rpc_tending_renew.request) {
         const Fly__V1__RenewCleaningRequest *q = (const void *)request;
         return (struct order){
-            q->machine, {.action = CARE_RENEW, .claim = q->claim, .seconds = q->lease_s}, ""};
+            q->machine, {.action = CARE_RENEW, .lease = q->claim, .seconds = q->lease_s}, ""};
     }
     if (request->descriptor == rpc_tending_finish.request) {
         const Fly__V1__FinishCleaningRequest *q = (const void *)request;
         return (struct order){
-            q->machine, {.action = action_of(q->outcome), .claim = q->claim}, q->output};
+            q->machine, {.action = action_of(q->outcome), .lease = q->claim}, q->output};
     }
     const Fly__V1__DeclareReadyRequest *q = (const void *)request;
     return (struct order){q->machine, {.action = CARE_DECLARE}, ""};
@@ -92,7 +92,7 @@ static bool take_order(struct rpc_call *call, struct order *out)
                                                      "a-z, 0-9 and -"
                         : out->step.action == 0    ? "the outcome is missing"
                         : care_step_ok(&out->step) ? NULL
-                        : out->step.claim == 0     ? "the claim must be a number other than 0"
+                        : out->step.lease == 0     ? "the claim must be a number other than 0"
                                                    : "the lease must be 1 to 3,600 seconds";
     if (wrong != NULL) {
         refuse_invalid(call, wrong);
@@ -130,24 +130,24 @@ static void fill_vm(const struct slice_state *s, uint32_t slot, const struct cle
     }
 }
 
-static void reply_claim(struct rpc_call *call, const struct slice_state *s, uint32_t slot,
+static void reply_lease(struct rpc_call *call, const struct slice_state *s, uint32_t slot,
                         uint64_t left_ms)
 {
     Fly__V1__ClaimCleaningReply reply = FLY__V1__CLAIM_CLEANING_REPLY__INIT;
     Fly__V1__Cleaning cleaning = FLY__V1__CLEANING__INIT;
-    const struct cleaning *claimed = left_ms > 0 ? slice_claimed_cleaning(s, slot) : NULL;
+    const struct cleaning *leased = left_ms > 0 ? slice_leased_cleaning(s, slot) : NULL;
     struct vm_message vm;
 
-    if (claimed != NULL) {
+    if (leased != NULL) {
         const struct slice_machine *m = slice_machine_at(s, slot);
-        fill_vm(s, slot, claimed, &vm);
+        fill_vm(s, slot, leased, &vm);
         cleaning.machine = vm.vm.machine;
         cleaning.region = vm.vm.region;
         cleaning.address = vm.vm.machine_address;
         cleaning.labels =
             (char *)(uintptr_t)labels_without_teams(slice_machine_details(s, slot)->labels);
         cleaning.share = !machine_cleans_whole(m);
-        cleaning.limit_s = m->clean_s != 0 ? m->clean_s : claimed->limit_s;
+        cleaning.limit_s = m->clean_s != 0 ? m->clean_s : leased->limit_s;
         cleaning.failures = slice_care_at(s, slot)->failures;
         cleaning.vm = &vm.pb;
         reply.cleaning = &cleaning;
@@ -182,11 +182,11 @@ static void reply(struct rpc_call *call, const struct slice_state *s, bool logge
     const struct order order = order_of(request_of(call));
     const uint32_t slot = s != NULL ? slice_machine_find(s, order.machine) : SLICE_NONE;
     const uint64_t left_ms =
-        logged && s != NULL ? slice_claim_left_ms(s, slot, order.step.claim, order.step.seconds)
+        logged && s != NULL ? slice_lease_left_ms(s, slot, order.step.lease, order.step.seconds)
                             : 0;
 
-    if (order.step.action == CARE_CLAIM) {
-        reply_claim(call, s, slot, left_ms);
+    if (order.step.action == CARE_LEASE) {
+        reply_lease(call, s, slot, left_ms);
     } else if (order.step.action == CARE_DECLARE) {
         reply_declared(call, s, slot, &order, logged);
     } else if (order.step.action == CARE_RENEW) {
@@ -203,12 +203,12 @@ static void reply(struct rpc_call *call, const struct slice_state *s, bool logge
 void tending_step_answer(struct front *f, const struct owner_answer *a)
 {
     struct direct_table *steps = &tending_state(f)->steps;
-    struct rpc_call *call = front_slot_give(steps, a->ticket);
+    struct rpc_call *call = front_slot_give(steps, a->cookie);
 
     if (call == NULL) {
         return;
     }
-    struct owner *owner = router_owner(f->config.router, front_slot_slice(steps, a->ticket));
+    struct owner *owner = router_owner(f->config.router, front_slot_slice(steps, a->cookie));
     if (a->code == OWNER_NOT_FOUND) {
         reply(call, NULL, false);
     } else if (a->code == OWNER_DONE_OK && owner != NULL) {
@@ -226,11 +226,11 @@ void tending_step_answer(struct front *f, const struct owner_answer *a)
 /* --- at the leader --- */
 
 void tending_propose(struct front *f, uint32_t slice, const struct front_request *in,
-                     const char *machine, const struct care_step *step, uint64_t ticket)
+                     const char *machine, const struct care_step *step, uint64_t cookie)
 {
     struct owner_call call = {.kind = OWNER_MACHINE,
                               .machine_change = OWNER_MACHINE_CARE,
-                              .ticket = ticket,
+                              .cookie = cookie,
                               .care = step};
 
     (void)fly_copy_string(call.name, sizeof call.name, machine);
@@ -253,18 +253,18 @@ static void decide(struct front *f, const struct front_request *in, uint32_t sli
 {
     struct direct_table *steps = &tending_state(f)->steps;
 
-    if (order->step.action == CARE_CLAIM && may_have_lost_holder(f, slice, order->machine)) {
+    if (order->step.action == CARE_LEASE && may_have_lost_holder(f, slice, order->machine)) {
         reply(in->call, NULL, false);
         return;
     }
-    const uint64_t ticket = front_slot_take(steps, in->call);
+    const uint64_t cookie = front_slot_take(steps, in->call);
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "cleanings");
         return;
     }
-    front_slot_await(steps, ticket, slice, in->now.boot_ms);
-    tending_propose(f, slice, in, order->machine, &order->step, ticket);
+    front_slot_await(steps, cookie, slice, in->now.boot_ms);
+    tending_propose(f, slice, in, order->machine, &order->step, cookie);
 }
 
 static void serve_forwarded(struct front *f, const struct front_request *in)
@@ -308,7 +308,7 @@ static void forward(struct front *f, const struct front_request *in, uint32_t sl
 {
     const struct rpc_method *method = front_method_of(f, in->call)->remote;
     union {
-        Fly__V1__NodeClaimCleaningRequest claim;
+        Fly__V1__NodeClaimCleaningRequest lease;
         Fly__V1__NodeRenewCleaningRequest renew;
         Fly__V1__NodeFinishCleaningRequest finish;
         Fly__V1__NodeDeclareReadyRequest declare;
@@ -316,12 +316,12 @@ static void forward(struct front *f, const struct front_request *in, uint32_t sl
 
     /* The four messages have the same fields. */
     protobuf_c_message_init(method->request, &q);
-    q.claim.request = (void *)(uintptr_t)in->message;
-    q.claim.slice = slice;
+    q.lease.request = (void *)(uintptr_t)in->message;
+    q.lease.slice = slice;
     front_forward_to_slice(f, in->call, slice,
                            (struct remote_call){.to = directory_leader(f->config.directory, slice),
                                                 .method = method,
-                                                .request = &q.claim.base,
+                                                .request = &q.lease.base,
                                                 .timeout_ms = TENDING_CALL_MS});
 }
 

@@ -158,7 +158,7 @@ static void serve(struct front *f, const struct front_request *in)
     offer(f, t, tender.due_ms <= in->now.boot_ms);
 }
 
-void tenders_turn(struct front *f, struct owner_now now)
+void tenders_tick(struct front *f, struct owner_now now)
 {
     struct tending_state *s = tending_state(f);
     const uint64_t version = catalog_cleanings_version(f->config.catalog);

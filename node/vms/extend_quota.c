@@ -6,7 +6,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/admin/front_uses.h"
-#include "node/admin/quota_turn.h"
+#include "node/admin/quota_lock.h"
 #include "node/server/front_timers.h"
 #include "node/slice/host.h"
 #include "proto/base/check.h"
@@ -14,9 +14,9 @@
 
 struct check {
     struct uses uses;
-    struct quota_turn turn;
+    struct quota_lock lock;
     struct front_timer timer;
-    uint64_t ticket; /* of the call, in front.served */
+    uint64_t cookie; /* of the call, in front.served */
     uint64_t change; /* its later one, in front.directs; or 0 */
     char subject[FLY_SUBJECT_SIZE];
     char *name; /* points at it */
@@ -50,10 +50,10 @@ static void await_change(struct front *f, struct front_timer *timer)
     struct check *c = FLY_CONTAINER(timer, struct check, timer);
 
     if (c->change != 0 && !f->stopping && front_slot_peek(&f->directs, c->change) != NULL) {
-        front_timer_set(f, timer, QUOTA_TURN_LOOK_MS, await_change);
+        front_timer_set(f, timer, QUOTA_LOCK_LOOK_MS, await_change);
         return;
     }
-    quota_turn_end(&c->turn);
+    quota_lock_end(&c->lock);
     timetable_free(&c->table);
     free(c);
 }
@@ -63,7 +63,7 @@ static void await_change(struct front *f, struct front_timer *timer)
 static void on_counted(struct uses *u)
 {
     struct check *c = FLY_CONTAINER(u, struct check, uses);
-    struct rpc_call *call = front_slot_give(&u->front->served, c->ticket);
+    struct rpc_call *call = front_slot_give(&u->front->served, c->cookie);
     struct extension_bar bar;
     struct refusal r;
 
@@ -77,23 +77,23 @@ static void on_counted(struct uses *u)
     await_change(u->front, &c->timer);
 }
 
-static void await_turn(struct front *f, struct front_timer *timer)
+static void await_lock(struct front *f, struct front_timer *timer)
 {
     struct check *c = FLY_CONTAINER(timer, struct check, timer);
 
     if (f->stopping) {
-        struct rpc_call *call = front_slot_give(&f->served, c->ticket);
+        struct rpc_call *call = front_slot_give(&f->served, c->cookie);
         if (call != NULL) {
             front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
                             "the node is stopping");
         }
         await_change(f, timer);
-    } else if (!quota_turn_has_come(f, &c->turn)) {
-        front_timer_set(f, timer, QUOTA_TURN_LOOK_MS, await_turn);
-    } else if (c->turn.is_alone) {
+    } else if (!quota_lock_is_granted(f, &c->lock)) {
+        front_timer_set(f, timer, QUOTA_LOCK_LOOK_MS, await_lock);
+    } else if (c->lock.is_alone) {
         front_uses_count(&c->uses);
     } else {
-        c->change = c->done(f, front_slot_give(&f->served, c->ticket), c->extension, NULL);
+        c->change = c->done(f, front_slot_give(&f->served, c->cookie), c->extension, NULL);
         await_change(f, timer);
     }
 }
@@ -109,14 +109,14 @@ void extend_quota_check(struct front *f, struct rpc_call *call, struct extension
         (void)done(f, call, extension, NULL);
         return;
     }
-    const uint64_t ticket = front_slot_take(&f->served, call);
-    if (ticket == 0) {
+    const uint64_t cookie = front_slot_take(&f->served, call);
+    if (cookie == 0) {
         front_refuse_overloaded(call, "calls");
         return;
     }
     struct check *c = malloc(sizeof *c);
     FLY_CHECK(c != NULL);
-    *c = (struct check){.ticket = ticket, .quota = quota, .extension = extension, .done = done};
+    *c = (struct check){.cookie = cookie, .quota = quota, .extension = extension, .done = done};
     FLY_CHECK(fly_copy_string(c->subject, sizeof c->subject, subject));
     c->name = c->subject;
     c->uses = (struct uses){.front = f,
@@ -126,8 +126,8 @@ void extend_quota_check(struct front *f, struct rpc_call *call, struct extension
                             .count = 1,
                             .table = &c->table,
                             .with_ends = true};
-    quota_turn_queue(f, &c->turn, c->subject, false);
-    await_turn(f, &c->timer);
+    quota_lock_queue(f, &c->lock, c->subject, false);
+    await_lock(f, &c->timer);
 }
 
 void extend_quota_refuse(struct front *f, struct rpc_call *call, const struct extension_bar *bar)

@@ -18,7 +18,7 @@ struct extension {
     uint64_t left_ms;
 };
 
-/* Answers the call and returns 0, or returns its ticket in front.directs. `bar` NULL: no booking is
+/* Answers the call and returns 0, or returns its cookie in front.directs. `bar` NULL: no booking is
  * in the way, or the VM is another user's. */
 typedef uint64_t extend_quota_done(struct front *f, struct rpc_call *call,
                                    struct extension extension, const struct extension_bar *bar);

@@ -11,23 +11,23 @@ static void create(struct front *f)
     fly_list_init(&vms_state(f)->queries);
 }
 
-static void on_answer(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
+static void on_answer(struct front *f, enum cookie_kind kind, const struct owner_answer *answer,
                       struct owner_now now)
 {
-    if (kind == TICKET_DESTROY) {
+    if (kind == COOKIE_DESTROY) {
         front_destroy_answer(f, answer, now);
-    } else if (kind == TICKET_UNDO || kind == TICKET_AGENT || kind == TICKET_APPS) {
+    } else if (kind == COOKIE_UNDO || kind == COOKIE_AGENT || kind == COOKIE_APPS) {
         front_destroy_release(f, answer, now);
     }
 }
 
-static void on_unanswered(struct front *f, enum ticket_kind kind, uint64_t ticket, bool sent,
+static void on_unanswered(struct front *f, enum cookie_kind kind, uint64_t cookie, bool sent,
                           struct owner_now now)
 {
-    if (kind == TICKET_DESTROY && sent) {
-        front_destroy_lost(f, ticket, now);
-    } else if (kind == TICKET_DESTROY) {
-        front_destroy_not_sent(f, ticket);
+    if (kind == COOKIE_DESTROY && sent) {
+        front_destroy_lost(f, cookie, now);
+    } else if (kind == COOKIE_DESTROY) {
+        front_destroy_not_sent(f, cookie);
     }
 }
 
@@ -46,7 +46,7 @@ const struct feature vms_feature = {
     .methods = FEATURE_METHODS(access_methods, extend_methods, lifecycle_methods, query_methods),
     .state_size = sizeof(struct vms_state),
     .create = create,
-    .turn = front_destroy_turn,
+    .tick = front_destroy_tick,
     .deadline = front_destroy_deadline,
     .answer = on_answer,
     .unanswered = on_unanswered,

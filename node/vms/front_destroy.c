@@ -31,16 +31,16 @@ static void refuse_unreached(const struct front *f, struct rpc_call *call, uint3
 void front_change_begin(struct front *f, struct rpc_call *call, struct owner_call *c,
                         struct owner_now now)
 {
-    c->ticket = front_slot_take(&f->directs, call);
-    if (c->ticket == 0) {
+    c->cookie = front_slot_take(&f->directs, call);
+    if (c->cookie == 0) {
         front_refuse_overloaded(call, "calls");
         return;
     }
-    front_slot_await(&f->directs, c->ticket, vmid_tag(c->vm), now.boot_ms);
+    front_slot_await(&f->directs, c->cookie, vmid_tag(c->vm), now.boot_ms);
     steps_put_vm(f->steps, rpc_call_trace(call), c->vm);
     (void)fly_copy_string(c->subject, sizeof c->subject, front_user(call)->subject);
     if (!router_call(f->config.router, vmid_tag(c->vm), c, front_token(call), call, now)) {
-        refuse_unreached(f, front_slot_give(&f->directs, c->ticket), vmid_tag(c->vm));
+        refuse_unreached(f, front_slot_give(&f->directs, c->cookie), vmid_tag(c->vm));
     }
 }
 
@@ -129,7 +129,7 @@ void front_destroy_release(struct front *f, const struct owner_answer *a, struct
     struct launch_call release;
 
     if (release_after_destroy(a, router_key_home(f->config.router), &release)) {
-        release.call.ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET});
+        release.call.cookie = cookie_encode((struct cookie){.kind = COOKIE_QUIET});
         (void)router_call(f->config.router, release.to, &release.call, NULL, NULL, now);
     }
 }
@@ -166,7 +166,7 @@ void front_change_refuse(struct front *f, struct rpc_call *call, const struct ow
     struct refusal r;
     uint64_t vm = 0;
 
-    const uint32_t slice = front_slot_slice(&f->directs, a->ticket);
+    const uint32_t slice = front_slot_slice(&f->directs, a->cookie);
     const bool may_repeat = a->code == OWNER_UNKNOWN
                                 ? destroys
                                 : a->code == OWNER_REFUSED && a->status == FLY_UNAVAILABLE;
@@ -214,7 +214,7 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
 
 void front_destroy_answer(struct front *f, const struct owner_answer *answer, struct owner_now now)
 {
-    struct rpc_call *call = front_slot_give(&f->directs, answer->ticket);
+    struct rpc_call *call = front_slot_give(&f->directs, answer->cookie);
 
     front_destroy_release(f, answer, now);
     if (call != NULL) {
@@ -222,18 +222,18 @@ void front_destroy_answer(struct front *f, const struct owner_answer *answer, st
     }
 }
 
-void front_destroy_not_sent(struct front *f, uint64_t ticket)
+void front_destroy_not_sent(struct front *f, uint64_t cookie)
 {
-    struct rpc_call *call = front_slot_give(&f->directs, ticket);
+    struct rpc_call *call = front_slot_give(&f->directs, cookie);
 
     if (call != NULL) {
-        refuse_unreached(f, call, front_slot_slice(&f->directs, ticket));
+        refuse_unreached(f, call, front_slot_slice(&f->directs, cookie));
     }
 }
 
-void front_destroy_lost(struct front *f, uint64_t ticket, struct owner_now now)
+void front_destroy_lost(struct front *f, uint64_t cookie, struct owner_now now)
 {
-    const struct owner_answer unknown = {.code = OWNER_UNKNOWN, .ticket = ticket};
+    const struct owner_answer unknown = {.code = OWNER_UNKNOWN, .cookie = cookie};
 
     front_destroy_answer(f, &unknown, now);
 }
@@ -243,7 +243,7 @@ int64_t front_destroy_deadline(const struct front *f)
     return f->directs.due_ms != 0 ? f->directs.due_ms : INT64_MAX;
 }
 
-void front_destroy_turn(struct front *f, struct owner_now now)
+void front_destroy_tick(struct front *f, struct owner_now now)
 {
     if (now.boot_ms < front_destroy_deadline(f)) {
         return;
@@ -255,7 +255,7 @@ void front_destroy_turn(struct front *f, struct owner_now now)
             continue;
         }
         if (slot->due_ms <= now.boot_ms) {
-            front_destroy_lost(f, front_slot_ticket(&f->directs, i), now);
+            front_destroy_lost(f, front_slot_cookie(&f->directs, i), now);
         } else if (slot->due_ms < front_destroy_deadline(f)) {
             f->directs.due_ms = slot->due_ms;
         }
@@ -265,7 +265,7 @@ void front_destroy_turn(struct front *f, struct owner_now now)
 void front_destroy_abandon(struct front *f, struct owner_now now)
 {
     for (uint32_t i = 0; i < f->directs.fresh && f->directs.count > 0; i++) {
-        front_destroy_lost(f, front_slot_ticket(&f->directs, i), now);
+        front_destroy_lost(f, front_slot_cookie(&f->directs, i), now);
     }
 }
 

@@ -133,7 +133,7 @@ static uint64_t ask_owner(struct front *f, struct rpc_call *call, struct extensi
     if (owner == NULL || front_may_extend(call, owner, front_user(call), vm)) {
         front_change_begin(f, call, &c, host_now());
     }
-    return c.ticket;
+    return c.cookie;
 }
 
 static void begin(struct front *f, struct rpc_call *call, uint64_t vm)

@@ -25,7 +25,7 @@ struct trail {
 
 struct search {
     struct front *front;
-    uint64_t ticket;
+    uint64_t cookie;
     int64_t deadline_ms; /* of the caller; 0: none */
     struct fanout fan;
     unsigned round;
@@ -181,7 +181,7 @@ static void run_rounds(struct fanout *fan)
             return;
         }
     }
-    finish(s, front_slot_give(&s->front->served, s->ticket));
+    finish(s, front_slot_give(&s->front->served, s->cookie));
 }
 
 static struct search *search_create(struct front *f, const char *subject, size_t room)
@@ -197,8 +197,8 @@ static struct search *search_create(struct front *f, const char *subject, size_t
 static void search_begin(struct search *s, struct rpc_call *call)
 {
     s->deadline_ms = rpc_call_deadline_ms(call);
-    s->ticket = front_slot_take(&s->front->served, call);
-    if (s->ticket == 0) {
+    s->cookie = front_slot_take(&s->front->served, call);
+    if (s->cookie == 0) {
         finish(s, call);
     } else {
         run_rounds(&s->fan);

@@ -36,10 +36,10 @@ bool front_vm_is_gone(const struct front *f, uint64_t vm);
 /* The answer to a DESTROY that nobody at this edge asked for. */
 void front_destroy_release(struct front *f, const struct owner_answer *a, struct owner_now now);
 void front_destroy_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
-void front_destroy_not_sent(struct front *f, uint64_t ticket);
-void front_destroy_lost(struct front *f, uint64_t ticket, struct owner_now now);
+void front_destroy_not_sent(struct front *f, uint64_t cookie);
+void front_destroy_lost(struct front *f, uint64_t cookie, struct owner_now now);
 /* Ends the calls that are due. A slice on this node never answers while its log has no quorum. */
-void front_destroy_turn(struct front *f, struct owner_now now);
+void front_destroy_tick(struct front *f, struct owner_now now);
 int64_t front_destroy_deadline(const struct front *f);
 /* Ends every one that waits: its outcome is not known. */
 void front_destroy_abandon(struct front *f, struct owner_now now);

@@ -56,14 +56,14 @@ static inline bool machine_care_fails(const struct machine_care *care)
 /* Logs store these values. */
 enum care_action {
     CARE_SET_TIME = 1, /* the row's `clean` */
-    CARE_CLAIM,
+    CARE_LEASE,
     CARE_RENEW,
-    /* These four end a claim. */
+    /* These four end a lease. */
     CARE_SUCCEED,
     CARE_FAIL,
     CARE_GIVE_UP,
     CARE_LEAVE_DOWN,
-    CARE_LAPSE, /* the leader ends a claim or a pause whose time is up */
+    CARE_LAPSE, /* the leader ends a lease or a pause whose time is up */
     CARE_DECLARE,
     CARE_FAIL_CHECK,
     CARE_PASS_CHECK,
@@ -74,8 +74,8 @@ enum care_action {
 /* One request about a machine's care. */
 struct care_step {
     enum care_action action;
-    uint32_t seconds; /* SET_TIME; CLAIM and RENEW: the lease */
-    uint64_t claim;   /* from CLAIM to LEAVE_DOWN */
+    uint32_t seconds; /* SET_TIME; LEASE and RENEW: the lease */
+    uint64_t lease;   /* from LEASE to LEAVE_DOWN */
     uint64_t stamp;   /* checks: an event that preceded the check. Only the leader reads it */
     char output[FLY_NOTE_SIZE];
 };
@@ -83,11 +83,11 @@ struct care_step {
 /* Logs are read by this rule, so it must not become stricter. */
 static inline bool care_step_ok(const struct care_step *step)
 {
-    const bool leases = step->action == CARE_CLAIM || step->action == CARE_RENEW;
-    const bool claims = step->action >= CARE_CLAIM && step->action <= CARE_LEAVE_DOWN;
+    const bool leases = step->action == CARE_LEASE || step->action == CARE_RENEW;
+    const bool names_lease = step->action >= CARE_LEASE && step->action <= CARE_LEAVE_DOWN;
 
     return step->action >= CARE_SET_TIME && step->action <= CARE_ACTION_LAST &&
-           claims == (step->claim != 0) && note_ok(step->output) &&
+           names_lease == (step->lease != 0) && note_ok(step->output) &&
            (leases ? step->seconds >= 1 && step->seconds <= CARE_LEASE_MAX_S
                    : step->seconds <= CARE_CLEAN_MAX_S);
 }

@@ -530,7 +530,7 @@ void devices_take(struct devices *machine, const struct devices *wish, struct de
     }
 }
 
-bool devices_claim(struct devices *machine, const struct devices *vm)
+bool devices_take_exact(struct devices *machine, const struct devices *vm)
 {
     struct devices rest = *machine;
 
@@ -562,7 +562,7 @@ bool devices_resize(struct devices *machine, const struct devices *row)
     for (size_t i = 0; i < devices_kind_count(machine); i++) {
         struct devices held = {.kinds = {machine->kinds[i]}};
         held.kinds[0].numbers = all_of(&held.kinds[0]) & ~held.kinds[0].numbers;
-        if (held.kinds[0].numbers != 0 && !devices_claim(&next, &held)) {
+        if (held.kinds[0].numbers != 0 && !devices_take_exact(&next, &held)) {
             return false;
         }
     }

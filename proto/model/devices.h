@@ -127,7 +127,7 @@ void devices_set_free(struct devices *machine, bool free);
 /* Moves the lowest free numbers from the machine to `out`. The wish must fit. */
 void devices_take(struct devices *machine, const struct devices *wish, struct devices *out);
 /* Takes exactly the VM's numbers. False: one is not free, and nothing has changed. */
-bool devices_claim(struct devices *machine, const struct devices *vm);
+bool devices_take_exact(struct devices *machine, const struct devices *vm);
 void devices_give_back(struct devices *machine, const struct devices *vm);
 /* Gives the machine its row's devices. False: a held one would go, so nothing has changed. */
 bool devices_resize(struct devices *machine, const struct devices *row);

@@ -27,7 +27,7 @@ bool labels_ok(const char *text)
     }
 }
 
-bool hold_equal(const struct hold_id *a, const struct hold_id *b)
+bool earmark_equal(const struct earmark_id *a, const struct earmark_id *b)
 {
     return a->slice == b->slice && a->term == b->term && a->boot == b->boot &&
            a->counter == b->counter;

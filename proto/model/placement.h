@@ -1,7 +1,7 @@
 /*
  * placement - the calls between an edge and the owner of a slice, and their answers, as plain C.
  *
- * DESIGN 4 in types: Open, Commit, Hold, Bind, Close, Done and what may be answered.
+ * DESIGN 4 in types: Open, Commit, Earmark, Bind, Close, Done and what may be answered.
  * node/slice/core decides them, node/placement/core drives them, neither knows the other's insides.
  * Pure.
  */
@@ -104,14 +104,14 @@ struct size_limit {
 bool note_ok(const char *text);
 
 /* A reservation at one leader: never reused. `slice` 0 means none. */
-struct hold_id {
+struct earmark_id {
     uint32_t slice; /* tag */
     uint64_t term;
     uint64_t boot; /* random per start of the owner */
     uint64_t counter;
 };
 
-bool hold_equal(const struct hold_id *a, const struct hold_id *b);
+bool earmark_equal(const struct earmark_id *a, const struct earmark_id *b);
 
 /* Values equal fly.v1.VmState. An allocation is STARTED until it is DESTROYED. */
 enum vm_state {
@@ -208,8 +208,8 @@ struct vm {
 struct key_away {
     struct fly_key key;
     char subject[FLY_SUBJECT_SIZE];
-    struct hold_id hold;
-    uint64_t vm;      /* what the hold became; 0: bound, not known here */
+    struct earmark_id earmark;
+    uint64_t vm;      /* what the earmark became; 0: bound, not known here */
     int64_t since_ms; /* slice time of the bind */
 };
 
@@ -265,11 +265,11 @@ enum owner_machine_change {
 
 enum owner_call_kind {
     OWNER_OPEN = 1, /* at home: host it (with `commit`: and commit at once), or say who does */
-    OWNER_COMMIT,   /* hold -> VM */
-    OWNER_HOLD,     /* not at home: reserve */
-    OWNER_BIND,     /* at home: the key belongs to `hold` elsewhere from now on */
-    OWNER_CLOSE,    /* end a hold for ever, or tell the VM that it became */
-    OWNER_DONE,     /* at home: the bound hold became `vm` */
+    OWNER_COMMIT,   /* earmark -> VM */
+    OWNER_EARMARK,  /* not at home: reserve */
+    OWNER_BIND,     /* at home: the key belongs to `earmark` elsewhere from now on */
+    OWNER_CLOSE,    /* end an earmark for ever, or tell the VM that it became */
+    OWNER_DONE,     /* at home: the bound earmark became `vm` */
     OWNER_CANCEL,   /* at home: nothing will ever come of this key */
     OWNER_DESTROY,
     OWNER_RELEASE, /* at home: the VM elsewhere is gone */
@@ -285,7 +285,7 @@ enum owner_call_kind {
     OWNER_ACCESS, /* the change `access` for the user `name` */
 };
 
-/* What an OPEN or a HOLD is for. Only the first makes a VM, and learns of the slice's room. */
+/* What an OPEN or an EARMARK is for. Only the first makes a VM, and learns of the slice's room. */
 enum call_purpose {
     PURPOSE_VM,
     PURPOSE_KEY,      /* asks only what the key has become */
@@ -304,35 +304,35 @@ struct care_step;
 struct owner_call {
     enum owner_call_kind kind;
     enum call_purpose purpose;
-    uint64_t ticket; /* comes back in the answer; the caller's own */
+    uint64_t cookie; /* comes back in the answer; the caller's own */
     struct fly_key key;
     char subject[FLY_SUBJECT_SIZE];
     struct fly_digest digest;
-    bool commit;         /* OPEN */
-    uint32_t count;      /* OPEN with `commit`, of an allocation: so many VMs, or the first of them
-                          * for which there is room. 0: one */
-    struct hold_id hold; /* COMMIT BIND CLOSE DONE */
-    struct hold_id
-        replaces; /* OPEN BIND CANCEL: bound hold that Close proved dead; slice 0: none */
+    bool commit;    /* OPEN */
+    uint32_t count; /* OPEN with `commit`, of an allocation: so many VMs, or the first of them
+                     * for which there is room. 0: one */
+    struct earmark_id earmark; /* COMMIT BIND CLOSE DONE */
+    struct earmark_id
+        replaces; /* OPEN BIND CANCEL: bound earmark that Close proved dead; slice 0: none */
     uint64_t vm;  /* DONE DESTROY RELEASE WANT OBSERVE */
-    char region[FLY_REGION_SIZE]; /* OPEN HOLD; MACHINE add */
-    uint32_t cores;               /* OPEN HOLD; MACHINE */
+    char region[FLY_REGION_SIZE]; /* OPEN EARMARK; MACHINE add */
+    uint32_t cores;               /* OPEN EARMARK; MACHINE */
     uint64_t memory_bytes;
-    struct reservation reservation; /* OPEN HOLD */
-    char name[FLY_NAME_SIZE];       /* OPEN HOLD: VM's, may be empty; MACHINE: the machine's */
-    char arch[FLY_ARCH_SIZE];       /* OPEN HOLD: of the host, for a workload; "": any */
-    uint32_t ttl_s;                 /* OPEN HOLD: an allocation's time; 0: none */
-    char labels[FLY_LABELS_SIZE];   /* OPEN HOLD: VM's */
-    char not_with[FLY_LABELS_SIZE]; /* OPEN HOLD: on no machine with a VM of these labels */
-    char machine[FLY_NAME_SIZE];    /* OPEN HOLD: only on this machine; "": the owner chooses */
-    enum vm_packing packing;        /* OPEN HOLD */
-    struct fly_workload workload;   /* OPEN HOLD: only the host takes it; zero: an allocation */
+    struct reservation reservation; /* OPEN EARMARK */
+    char name[FLY_NAME_SIZE];       /* OPEN EARMARK: VM's, may be empty; MACHINE: the machine's */
+    char arch[FLY_ARCH_SIZE];       /* OPEN EARMARK: of the host, for a workload; "": any */
+    uint32_t ttl_s;                 /* OPEN EARMARK: an allocation's time; 0: none */
+    char labels[FLY_LABELS_SIZE];   /* OPEN EARMARK: VM's */
+    char not_with[FLY_LABELS_SIZE]; /* OPEN EARMARK: on no machine with a VM of these labels */
+    char machine[FLY_NAME_SIZE];    /* OPEN EARMARK: only on this machine; "": the owner chooses */
+    enum vm_packing packing;        /* OPEN EARMARK */
+    struct fly_workload workload;   /* OPEN EARMARK: only the host takes it; zero: an allocation */
     struct fly_bytes description;   /* its packed bytes, borrowed: for the host's agent */
     struct fly_bytes env;           /* its variables, sealed (env.h), borrowed likewise */
-    bool succeeds; /* OPEN HOLD COMMIT: without a user or a description; the host runs the release
-                    * that the labels name (failover.h) */
-    bool folder_missing;         /* the host lacks its folder: nothing new is made there */
-    bool disk_short;             /* … or free disk */
+    bool succeeds;       /* OPEN EARMARK COMMIT: without a user or a description; the host runs the
+                          * release       that the labels name (failover.h) */
+    bool folder_missing; /* the host lacks its folder: nothing new is made there */
+    bool disk_short;     /* … or free disk */
     struct host_lack lack;       /* … or that */
     enum fly_status host_status; /* other than OK: the host cannot take it now, as … */
     const char *host_text;       /* … this says: static */
@@ -343,12 +343,12 @@ struct owner_call {
     uint32_t turn;       /* OBSERVE: in which it was seen; WANT: that the caller knew, 0: any */
     enum vm_state state; /* OBSERVE */
     struct vm_seen seen; /* OBSERVE */
-    char where[FLY_WHERE_SIZE];            /* OPEN HOLD: conditions on the machine's labels */
+    char where[FLY_WHERE_SIZE];            /* OPEN EARMARK: conditions on the machine's labels */
     const struct machine_details *details; /* MACHINE add and describe; borrowed, may be NULL */
     const struct care_step *care;          /* MACHINE add and care; likewise */
-    struct vm_terms terms;      /* OPEN HOLD RENEW; MACHINE add and equip: the row's devices */
-    struct size_limit largest;  /* OPEN HOLD of a whole machine */
-    char teams[FLY_TEAMS_SIZE]; /* OPEN HOLD: those of `subject`, or TEAMS_ALL */
+    struct vm_terms terms;      /* OPEN EARMARK RENEW; MACHINE add and equip: the row's devices */
+    struct size_limit largest;  /* OPEN EARMARK of a whole machine */
+    char teams[FLY_TEAMS_SIZE]; /* OPEN EARMARK: those of `subject`, or TEAMS_ALL */
     char by[FLY_SUBJECT_SIZE];  /* the admin who launches for `subject`; "": the subject does */
     uint32_t max_ttl_s;         /* EXTEND: the longest life that the quota allows; 0: any */
     bool releases;              /* DESTROY of a held VM: its holder has stopped */
@@ -364,16 +364,16 @@ struct owner_call {
 
 enum owner_code {
     OWNER_VM = 1, /* the key's VM (or the destroyed one), in `vm`; `replayed` when it was there */
-    OWNER_HELD,   /* in `hold` until it is committed, closed or expires */
-    OWNER_ELSEWHERE, /* OPEN, HOLD: no room here; `room` says how much there is */
-    OWNER_BOUND,     /* key is bound to `hold`; answers BIND with success when it is the caller's */
+    OWNER_EARMARKED, /* in `earmark` until it is committed, closed or expires */
+    OWNER_ELSEWHERE, /* OPEN, EARMARK: no room here; `room` says how much there is */
+    OWNER_BOUND, /* key is bound to `earmark`; answers BIND with success when it is the caller's */
     OWNER_VM_ELSEWHERE, /* key became VM `vm_id` in another slice */
-    OWNER_DEAD,         /* COMMIT, CLOSE: no VM came of this hold and none ever will */
+    OWNER_DEAD,         /* COMMIT, CLOSE: no VM came of this earmark and none ever will */
     OWNER_CANCELLED,    /* key is cancelled for good */
     OWNER_DONE_OK,      /* DONE, RELEASE, MACHINE, LOSS: recorded */
     OWNER_BUSY,         /* another try with this key is under way: ask again */
     OWNER_KEY_REUSED,
-    OWNER_KEY_EXPIRED, /* too old; COMMIT, CLOSE: what came of the hold is forgotten, not dead */
+    OWNER_KEY_EXPIRED, /* too old; COMMIT, CLOSE: what came of the earmark is forgotten, not dead */
     OWNER_KEY_INVALID, /* minted in the future, or not at home here */
     OWNER_NOT_FOUND,   /* DESTROY: no such VM; MACHINE: no such machine */
     OWNER_REFUSED,     /* not done and never will be by this call: `status` and `text` say why */
@@ -404,20 +404,20 @@ struct owner_room {
 void room_widen(struct owner_room *room, const struct owner_room *seen);
 
 struct owner_answer {
-    uint64_t ticket;
+    uint64_t cookie;
     enum owner_call_kind kind;
     enum owner_code code;
     bool logged; /* an entry of the log led to it, which was applied just now */
     bool replayed;
     uint64_t vm_id;
-    struct vm vm;            /* OWNER_VM */
-    uint32_t more;           /* … and so many behind it, of the keys that follow (key_next) */
-    const struct vm *others; /* these, until the next answer is taken */
-    struct hold_id hold;     /* OWNER_HELD OWNER_BOUND OWNER_VM_ELSEWHERE */
-    uint32_t generation;     /* OWNER_BOUND */
-    struct owner_room room;  /* OWNER_ELSEWHERE */
-    enum fly_status status;  /* OWNER_REFUSED */
-    const char *text;        /* OWNER_REFUSED: static */
+    struct vm vm;              /* OWNER_VM */
+    uint32_t more;             /* … and so many behind it, of the keys that follow (key_next) */
+    const struct vm *others;   /* these, until the next answer is taken */
+    struct earmark_id earmark; /* OWNER_EARMARKED OWNER_BOUND OWNER_VM_ELSEWHERE */
+    uint32_t generation;       /* OWNER_BOUND */
+    struct owner_room room;    /* OWNER_ELSEWHERE */
+    enum fly_status status;    /* OWNER_REFUSED */
+    const char *text;          /* OWNER_REFUSED: static */
     /* RENEW: for how long the holder may go on. EXTEND, refused as OUT_OF_RANGE: the longest time
      * that the quota allows from now, or as an addition. As ALREADY_EXISTS: the same for the
      * booking in `vm`. */

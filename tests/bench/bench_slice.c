@@ -60,7 +60,7 @@ static struct owner *new_owner(void)
         .tag = TAG,
         .root_tag = TAG,
         .flights_max = 8192,
-        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
         .events_max = 65536,
         .events_bytes_max = 4 << 20,
         .boot = 3,

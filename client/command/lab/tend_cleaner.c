@@ -1,7 +1,7 @@
 /*
- * tend_cleaner - one cleaning, from its claim to its result.
+ * tend_cleaner - one cleaning, from its lease to its result.
  *
- * The command is a held command whose lease is the claim: the guard kills it before the owner can
+ * The command is a held command with the cleaning's lease: the guard kills it before the owner can
  * give the machine to another tend, or open it.
  */
 #include <errno.h>
@@ -36,19 +36,19 @@ struct cleaner {
     struct tend *tend;
     char *machine;
     const atomic_bool *yields;
-    uint64_t claim;
+    uint64_t lease;
     const Fly__V1__Cleaning *cleaning;
     int64_t limit_at_ms;
     struct hold_grant grant;
     int64_t renew_at_ms;
-    bool has_lost_claim;
+    bool has_lost_lease;
     int output; /* of the command; -1: it is closed */
     char line[LINE_SIZE];
     size_t line_size;
     char note[FLY_NOTE_SIZE];
 };
 
-/* The guard is forked before the claim tells which command is due, so a variable brings it. */
+/* The guard is forked before the owner tells which command is due, so a variable brings it. */
 static bool create_guard(struct cleaner *c)
 {
     static char *program[] = {"/bin/sh", "-c", "eval \"$FLY_CLEAN_COMMAND\"", "sh", NULL};
@@ -122,23 +122,23 @@ static void renew_if_due(struct cleaner *c)
         return;
     }
     request.machine = c->machine;
-    request.claim = c->claim;
+    request.claim = c->lease;
     request.lease_s = c->tend->lease_s;
     if (session_call(&command->session, &rpc_tending_renew, &request.base, CALL_MAX_MS, &reply,
                      &failure) == FLY_OK) {
         const uint64_t left_ms = ((const Fly__V1__RenewCleaningReply *)reply.message)->left_ms;
-        c->has_lost_claim = left_ms == 0;
+        c->has_lost_lease = left_ms == 0;
         if (left_ms > 0) {
             take_lease(c, sent_ms, left_ms);
         }
     } else {
-        c->has_lost_claim = failure.reason == FLY__V1__REASON__REASON_NOT_FOUND;
+        c->has_lost_lease = failure.reason == FLY__V1__REASON__REASON_NOT_FOUND;
         c->renew_at_ms = fly_clock_boot_ms() + RETRY_MS;
     }
     if (failure.status == FLY_UNAUTHENTICATED) {
         (void)command_reread_token(command);
     }
-    c->renew_at_ms = c->has_lost_claim ? INT64_MAX : c->renew_at_ms;
+    c->renew_at_ms = c->has_lost_lease ? INT64_MAX : c->renew_at_ms;
     rpc_reply_fini(&reply);
     failure_fini(&failure);
 }
@@ -172,7 +172,7 @@ static struct guard_report watch_command(struct cleaner *c)
             renew_if_due(c);
             hold_guard_renewed(&c->grant);
         }
-        if (!is_stopping && (c->has_lost_claim || fds[2].revents != 0 || must_yield(c))) {
+        if (!is_stopping && (c->has_lost_lease || fds[2].revents != 0 || must_yield(c))) {
             hold_guard_stop(HOLD_DESTROYED);
             is_stopping = true;
         }
@@ -188,17 +188,17 @@ static bool check_goes_on(void *user)
     struct cleaner *c = user;
 
     renew_if_due(c);
-    return !c->has_lost_claim && !tend_stops(c->tend, 0);
+    return !c->has_lost_lease && !tend_stops(c->tend, 0);
 }
 
 static Fly__V1__CleaningOutcome stopped(struct cleaner *c, enum hold_cause cause)
 {
     (void)fly_copy_string(c->note, sizeof c->note,
                           tend_stops(c->tend, 0) ? "tend stops"
-                          : c->has_lost_claim
-                              ? "an admin has declared it ready, or the claim has ended"
+                          : c->has_lost_lease
+                              ? "an admin has declared it ready, or the lease has ended"
                           : must_yield(c)           ? "another machine waits for its first cleaning"
-                          : cause == HOLD_UNRENEWED ? "the claim was not renewed in time"
+                          : cause == HOLD_UNRENEWED ? "the lease was not renewed in time"
                                                     : "the guard of the command was killed");
     return OUTCOME(STOPPED);
 }
@@ -299,7 +299,7 @@ static void finish(struct cleaner *c, Fly__V1__CleaningOutcome outcome)
 
     tend_log(c->tend, events[outcome], c->machine, c->note);
     request.machine = c->machine;
-    request.claim = c->claim;
+    request.claim = c->lease;
     request.outcome = outcome;
     request.output = outcome != OUTCOME(STOPPED) ? c->note : request.output;
     for (bool is_done = false; !is_done;) {
@@ -327,26 +327,26 @@ enum tend_attempt tend_cleaner_run(struct tend *tend, const char *machine,
     struct failure failure = {0};
 
     if (!create_guard(&c)) {
-        return TEND_CANNOT_CLAIM;
+        return TEND_CANNOT_LEASE;
     }
-    randombytes_buf(&c.claim, sizeof c.claim);
+    randombytes_buf(&c.lease, sizeof c.lease);
     request.machine = c.machine;
-    request.claim = c.claim |= 1;
+    request.claim = c.lease |= 1;
     request.lease_s = tend->lease_s;
     const int64_t sent_ms = fly_clock_boot_ms();
     if (session_call_again(&tend->command.session, &rpc_tending_claim, &request.base,
                            tend->command.timeout_ms, &reply, &failure) != FLY_OK) {
-        command_say(&tend->command, "warning: cannot claim the cleaning of %s: %s", machine,
+        command_say(&tend->command, "warning: cannot begin the cleaning of %s: %s", machine,
                     failure.message);
         if (failure.sent) { /* or the machine would wait for the end of a lease that nobody uses */
-            (void)fly_copy_string(c.note, sizeof c.note, "the claim got no answer");
+            (void)fly_copy_string(c.note, sizeof c.note, "the request got no answer");
             finish(&c, OUTCOME(STOPPED));
         }
-        return TEND_CANNOT_CLAIM;
+        return TEND_CANNOT_LEASE;
     }
     const Fly__V1__ClaimCleaningReply *answer = (const Fly__V1__ClaimCleaningReply *)reply.message;
     if (answer->cleaning == NULL || answer->cleaning->vm == NULL) {
-        return TEND_NOTHING_TO_CLAIM;
+        return TEND_NOTHING_TO_LEASE;
     }
     c.cleaning = answer->cleaning;
     c.limit_at_ms = fly_clock_boot_ms() + c.cleaning->limit_s * INT64_C(1000);
@@ -356,5 +356,5 @@ enum tend_attempt tend_cleaner_run(struct tend *tend, const char *machine,
         (void)fly_copy_string(c.note, sizeof c.note, "a share, and there is no --clean-share");
     }
     finish(&c, command != NULL ? clean(&c, command) : OUTCOME(SUCCEEDED));
-    return TEND_CLAIMED;
+    return TEND_LEASED;
 }

@@ -100,9 +100,9 @@ void tend_slots_make_room(struct tend_slots *slots, size_t jobs,
 void tend_slots_ended(struct tend_slots *slots, int process, enum tend_attempt attempt,
                       int64_t now_ms)
 {
-    static const int64_t rests_ms[] = {[TEND_CLAIMED] = 0,
-                                       [TEND_NOTHING_TO_CLAIM] = TEND_REST_STALE_MS,
-                                       [TEND_CANNOT_CLAIM] = TEND_REST_ERROR_MS};
+    static const int64_t rests_ms[] = {[TEND_LEASED] = 0,
+                                       [TEND_NOTHING_TO_LEASE] = TEND_REST_STALE_MS,
+                                       [TEND_CANNOT_LEASE] = TEND_REST_ERROR_MS};
 
     FLY_CHECK(process > 0);
     for (size_t i = 0; i < TEND_SLOTS; i++) {

@@ -35,10 +35,10 @@ enum {
     TEND_REST_STALE_MS = 300, /* the edge's cache named a machine that needs nothing */
     TEND_REST_ERROR_MS = 5000,
     TEND_YIELD_MS =
-        1000, /* in which another tend may claim a machine, or the edge's cache follow */
+        1000, /* in which another tend may lease a machine, or the edge's cache follow */
 };
 
-enum tend_attempt { TEND_CLAIMED, TEND_NOTHING_TO_CLAIM, TEND_CANNOT_CLAIM };
+enum tend_attempt { TEND_LEASED, TEND_NOTHING_TO_LEASE, TEND_CANNOT_LEASE };
 
 /* Start with `= {0}`. */
 struct tend_slots {

@@ -17,9 +17,9 @@ static void reap(struct tend_slots *slots, int flags)
     int status = 0;
 
     for (pid_t pid = 0; (pid = waitpid(-1, &status, flags)) > 0;) {
-        const bool has_answer = WIFEXITED(status) && WEXITSTATUS(status) < TEND_CANNOT_CLAIM;
+        const bool has_answer = WIFEXITED(status) && WEXITSTATUS(status) < TEND_CANNOT_LEASE;
         tend_slots_ended(slots, pid,
-                         has_answer ? (enum tend_attempt)WEXITSTATUS(status) : TEND_CANNOT_CLAIM,
+                         has_answer ? (enum tend_attempt)WEXITSTATUS(status) : TEND_CANNOT_LEASE,
                          fly_clock_boot_ms());
     }
 }
@@ -64,7 +64,7 @@ void tend_starter_run(struct tend *tend, int socket)
     static struct tend_slots slots;
     static struct tend_offer offer;
 
-    (void)descendants_adopt(); /* reaps the guard of a cleaner that had nothing to claim */
+    (void)descendants_adopt(); /* reaps the guard of a cleaner that had nothing to lease */
     while (!tend_stops(tend, 0)) {
         struct pollfd fds[] = {{.fd = socket, .events = POLLIN},
                                {.fd = tend->lifeline, .events = POLLIN}};

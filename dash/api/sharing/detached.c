@@ -68,7 +68,7 @@ static void send_detach(struct api *api, struct http_call *call, struct order *o
     Fly__V1__DetachRequest request = FLY__V1__DETACH_REQUEST__INIT;
     struct launching_demand demand;
 
-    if (!api_take_turns(api, call, order)) {
+    if (!api_count_launches(api, call, order)) {
         return;
     }
     launching_fill_demand(spec, &demand);

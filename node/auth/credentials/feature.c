@@ -9,7 +9,7 @@ static void create(struct front *f)
     credentials_open(credentials_of(f));
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct credentials *c = credentials_of(f);
 
@@ -42,7 +42,7 @@ const struct feature credentials_feature = {
     .methods = FEATURE_METHODS(credential_methods, ssh_key_methods),
     .state_size = sizeof(struct credentials),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .destroy = destroy,
 };

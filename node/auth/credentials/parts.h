@@ -20,7 +20,7 @@ struct credential_holder {
 
 /* A call whose change is on its way to the disks. */
 struct credential_waiter {
-    uint64_t ticket; /* in front.served; 0: free */
+    uint64_t cookie; /* in front.served; 0: free */
     uint64_t version;
     int64_t until_ms;
     Fly__V1__Credential *credential;
@@ -28,7 +28,7 @@ struct credential_waiter {
 
 /* A call of Credentials.Set, whose worker runs on this edge. */
 struct credential_set {
-    uint64_t ticket; /* in front.served; 0: free */
+    uint64_t cookie; /* in front.served; 0: free */
     char subject[TOKEN_SUBJECT_SIZE];
     int64_t until_ms;
     struct deploy_worker worker;

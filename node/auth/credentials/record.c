@@ -239,7 +239,7 @@ static void answer(struct credentials *c, struct credential_waiter *w, int64_t n
     if (missing != NULL && now_ms < w->until_ms && !c->f->stopping) {
         return;
     }
-    struct rpc_call *call = front_slot_give(&c->f->served, w->ticket);
+    struct rpc_call *call = front_slot_give(&c->f->served, w->cookie);
     if (call != NULL && (missing == NULL || copies > 1)) {
         reply_change(call, w, copies);
     } else if (call != NULL) {
@@ -258,17 +258,17 @@ bool credentials_commit(struct credentials *c, const struct front_request *in,
 {
     Fly__V1__CredentialRecord change = FLY__V1__CREDENTIAL_RECORD__INIT;
     struct credential_waiter *w = c->waiters;
-    const uint64_t ticket =
+    const uint64_t cookie =
         c->waiter_count < CREDENTIAL_WAITERS_MAX ? front_slot_take(&c->f->served, in->call) : 0;
 
-    if (ticket == 0) {
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "changes of credentials");
         return false;
     }
-    while (w->ticket != 0) {
+    while (w->cookie != 0) {
         w++;
     }
-    *w = (struct credential_waiter){.ticket = ticket,
+    *w = (struct credential_waiter){.cookie = cookie,
                                     .until_ms = in->now.boot_ms + SAVE_MS,
                                     .credential = message_copy(&entry->credential->base)};
     c->waiter_count++;
@@ -285,7 +285,7 @@ int64_t credentials_record_turn(struct credentials *c, int64_t now_ms)
     merge(c, NULL);
     const int64_t due_ms = c->f->stopping ? INT64_MAX : holder_exchange_turn(&c->exchange, now_ms);
     for (size_t i = 0; i < CREDENTIAL_WAITERS_MAX && c->waiter_count > 0; i++) {
-        if (c->waiters[i].ticket != 0) {
+        if (c->waiters[i].cookie != 0) {
             answer(c, &c->waiters[i], now_ms);
         }
     }

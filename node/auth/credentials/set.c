@@ -17,8 +17,8 @@ static struct credential_set *find_free(struct credentials *c, const char *subje
     size_t own = 0;
 
     for (size_t i = 0; i < CREDENTIAL_SETS_MAX; i++) {
-        found = c->sets[i].ticket == 0 ? &c->sets[i] : found;
-        own += c->sets[i].ticket != 0 && strcmp(c->sets[i].subject, subject) == 0;
+        found = c->sets[i].cookie == 0 ? &c->sets[i] : found;
+        own += c->sets[i].cookie != 0 && strcmp(c->sets[i].subject, subject) == 0;
     }
     return own < SETS_PER_USER_MAX ? found : NULL;
 }
@@ -26,9 +26,9 @@ static struct credential_set *find_free(struct credentials *c, const char *subje
 /* Returns the call, or NULL if it was answered. */
 static struct rpc_call *release(struct credentials *c, struct credential_set *set)
 {
-    struct rpc_call *call = front_slot_give(&c->f->served, set->ticket);
+    struct rpc_call *call = front_slot_give(&c->f->served, set->cookie);
 
-    set->ticket = 0;
+    set->cookie = 0;
     c->set_count--;
     return call;
 }
@@ -49,13 +49,13 @@ void credentials_serve_set(struct front *f, const struct front_request *in)
         return;
     }
     struct credential_set *set = find_free(c, in->user->subject);
-    const uint64_t ticket = set != NULL ? front_slot_take(&f->served, in->call) : 0;
-    if (ticket == 0) {
+    const uint64_t cookie = set != NULL ? front_slot_take(&f->served, in->call) : 0;
+    if (cookie == 0) {
         front_refuse_overloaded(in->call, "checks of credentials");
         return;
     }
     *set = (struct credential_set){
-        .ticket = ticket, .until_ms = in->now.boot_ms + CREDENTIAL_SET_MS - REPLY_MARGIN_MS};
+        .cookie = cookie, .until_ms = in->now.boot_ms + CREDENTIAL_SET_MS - REPLY_MARGIN_MS};
     (void)fly_copy_string(set->subject, sizeof set->subject, in->user->subject);
     c->set_count++;
     c->due_ms = 0;
@@ -106,7 +106,7 @@ static void poll_set(struct credentials *c, struct credential_set *set, int64_t 
     const bool ended = deploy_worker_poll(&set->worker, &set->output);
 
     if (!ended && (now_ms >= set->until_ms || c->f->stopping)) {
-        struct rpc_call *call = front_slot_give(&c->f->served, set->ticket);
+        struct rpc_call *call = front_slot_give(&c->f->served, set->cookie);
         deploy_worker_terminate(&set->worker); /* the entry stays until the process has ended */
         if (call != NULL) {
             front_refuse(call, FLY_ABORTED, FLY__V1__REASON__REASON_NONE, false,
@@ -125,7 +125,7 @@ static void poll_set(struct credentials *c, struct credential_set *set, int64_t 
 void credentials_poll_sets(struct credentials *c, int64_t now_ms)
 {
     for (size_t i = 0; i < CREDENTIAL_SETS_MAX && c->set_count > 0; i++) {
-        if (c->sets[i].ticket != 0) {
+        if (c->sets[i].cookie != 0) {
             poll_set(c, &c->sets[i], now_ms);
         }
     }
@@ -134,7 +134,7 @@ void credentials_poll_sets(struct credentials *c, int64_t now_ms)
 void credentials_abandon_sets(struct credentials *c)
 {
     for (size_t i = 0; i < CREDENTIAL_SETS_MAX; i++) {
-        if (c->sets[i].ticket != 0) {
+        if (c->sets[i].cookie != 0) {
             deploy_worker_abandon(&c->sets[i].worker);
             deploy_output_fini(&c->sets[i].output);
         }

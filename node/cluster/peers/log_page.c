@@ -16,7 +16,7 @@ enum { AGAIN_MS = 250, HEAD_SIZE = 256 };
 struct page {
     struct fly_list link;
     struct log_pages *all;
-    uint64_t ticket;
+    uint64_t cookie;
     struct log_question want;
     log_page_done *done;
     void *user;
@@ -37,7 +37,7 @@ struct page {
 struct log_pages {
     struct log_pages_config config;
     struct fly_list pages;
-    uint64_t next_ticket;
+    uint64_t next_cookie;
 };
 
 struct log_pages *log_pages_create(const struct log_pages_config *config)
@@ -174,7 +174,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 
 static void dial(struct page *page)
 {
-    if (!page->all->config.open(page->all->config.user, page->want.vm, page->ticket)) {
+    if (!page->all->config.open(page->all->config.user, page->want.vm, page->cookie)) {
         finish_unavailable(page, "this host's agent is restarting or busy: try again");
     }
 }
@@ -199,7 +199,7 @@ void log_pages_ask(struct log_pages *p, const struct log_question *q, log_page_d
 
     FLY_CHECK(page != NULL);
     page->all = p;
-    page->ticket = ++p->next_ticket;
+    page->cookie = ++p->next_cookie;
     page->want = *q;
     page->done = done;
     page->user = user;
@@ -220,20 +220,20 @@ void log_pages_ask(struct log_pages *p, const struct log_question *q, log_page_d
     dial(page);
 }
 
-static struct page *find(struct log_pages *p, uint64_t ticket)
+static struct page *find(struct log_pages *p, uint64_t cookie)
 {
     for (struct fly_list *at = p->pages.next; at != &p->pages; at = at->next) {
         struct page *page = FLY_CONTAINER(at, struct page, link);
-        if (page->ticket == ticket) {
+        if (page->cookie == cookie) {
             return page;
         }
     }
     return NULL;
 }
 
-void log_pages_opened(struct log_pages *p, uint64_t ticket, int fd, const struct fly_error *error)
+void log_pages_opened(struct log_pages *p, uint64_t cookie, int fd, const struct fly_error *error)
 {
-    struct page *page = find(p, ticket);
+    struct page *page = find(p, cookie);
     char line[96];
 
     if (page == NULL) { /* it ended meanwhile */

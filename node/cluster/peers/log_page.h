@@ -41,7 +41,7 @@ typedef void log_page_done(void *user, uint64_t context, const struct fly_error 
 struct log_pages_config {
     uv_loop_t *loop;
     /* Has a connection to the VM's keeper opened: log_pages_opened. False: too many are. */
-    bool (*open)(void *user, uint64_t vm, uint64_t ticket);
+    bool (*open)(void *user, uint64_t vm, uint64_t cookie);
     void *user;
 };
 
@@ -57,6 +57,6 @@ void log_pages_ask(struct log_pages *p, const struct log_question *q, log_page_d
 /* Sends a keeper an order without arguments, and ignores the answer. `order` is a constant. */
 void log_pages_order(struct log_pages *p, uint64_t vm, const char *order);
 /* Takes the connection; -1: there is none, `error` says why. */
-void log_pages_opened(struct log_pages *p, uint64_t ticket, int fd, const struct fly_error *error);
+void log_pages_opened(struct log_pages *p, uint64_t cookie, int fd, const struct fly_error *error);
 
 #endif

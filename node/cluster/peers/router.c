@@ -19,7 +19,7 @@ enum { NNG_EAGER_MEMBERS_MAX = 8 };
 
 /* A call on its way to another node. */
 struct flight {
-    uint64_t ticket;
+    uint64_t cookie;
     uint32_t to;
     bool under_way;
     bool given_up; /* its outcome was told */
@@ -152,7 +152,7 @@ struct owner *router_owner(const struct router *r, uint32_t tag)
 void router_call_here(struct router *r, uint32_t tag, const struct owner_call *call,
                       struct owner_now now)
 {
-    const bool places = call->kind == OWNER_OPEN || call->kind == OWNER_HOLD;
+    const bool places = call->kind == OWNER_OPEN || call->kind == OWNER_EARMARK;
 
     if ((call->description.size > 0 || (call->succeeds && places)) && r->config.run != NULL &&
         tag == r->config.tag) {
@@ -200,14 +200,14 @@ static void refused(struct router *r, const struct flight *f, const struct rpc_r
     Fly__V1__Reason reason = reason_of(reply);
 
     if (final_refusal(reply, reason)) {
-        const struct owner_answer answer = {.ticket = f->ticket,
+        const struct owner_answer answer = {.cookie = f->cookie,
                                             .kind = f->kind,
                                             .code = OWNER_REFUSED,
                                             .status = reply->status,
                                             .text = text_intern(reply->text)};
         router_answer(r, &answer, now);
     } else {
-        r->hooks.not_sent(r->user, f->ticket, now);
+        r->hooks.not_sent(r->user, f->cookie, now);
     }
 }
 
@@ -230,15 +230,15 @@ static void call_done(void *user, uint64_t context, struct rpc_reply *reply)
     if (reply->status == FLY_OK) {
         if (slice_answer_read((const Fly__V1__SliceCallReply *)reply->message, f.kind, &answer,
                               &error) == FLY_OK) {
-            answer.ticket = f.ticket;
+            answer.cookie = f.cookie;
             router_answer(r, &answer, now);
         } else {
-            r->hooks.lost(r->user, f.ticket, now);
+            r->hooks.lost(r->user, f.cookie, now);
         }
     } else if (!reply->sent) {
         refused(r, &f, reply, now);
     } else {
-        r->hooks.lost(r->user, f.ticket, now);
+        r->hooks.lost(r->user, f.cookie, now);
     }
     rpc_reply_fini(reply);
 }
@@ -272,7 +272,7 @@ void router_members(struct router *r, struct owner_now now)
             f->under_way && !f->given_up ? directory_slice(r->config.directory, f->to) : NULL;
         if (s != NULL && !node_id_equal(&s->owner, &f->node)) {
             f->given_up = true;
-            r->hooks.lost(r->user, f->ticket, now);
+            r->hooks.lost(r->user, f->cookie, now);
         }
     }
 }
@@ -281,7 +281,7 @@ void router_members(struct router *r, struct owner_now now)
  * something that was begun must get there all the same. */
 static struct rpc_call_options options_of(enum owner_call_kind kind, const struct rpc_call *parent)
 {
-    bool begins = kind == OWNER_OPEN || kind == OWNER_HOLD || kind == OWNER_DESTROY ||
+    bool begins = kind == OWNER_OPEN || kind == OWNER_EARMARK || kind == OWNER_DESTROY ||
                   kind == OWNER_WANT || kind == OWNER_EXTEND || kind == OWNER_RENEW ||
                   kind == OWNER_ACCESS;
     struct rpc_call_options options = {.timeout_ms = ROUTER_CALL_MS};
@@ -340,7 +340,7 @@ static bool call_away(struct router *r, uint32_t to, const struct owner_call *ca
     uint32_t i = fresh ? r->fresh_flight : r->free_flight - 1;
     struct flight *f = &r->flights[i];
     uint32_t next_free = f->next_free;
-    *f = (struct flight){.ticket = call->ticket,
+    *f = (struct flight){.cookie = call->cookie,
                          .to = to,
                          .node = owner->credential.id,
                          .links = links_to(r, &owner->credential.id, now.boot_ms),
@@ -375,7 +375,7 @@ static bool forgotten(const struct router *r, uint32_t to)
     return r->config.seen != NULL && seen_find(r->config.seen, to, NULL, NULL, &is) && is;
 }
 
-/* Nobody speaks for a slice that was declared lost: what came of its keys and holds is given up,
+/* Nobody speaks for a slice that was declared lost: what came of its keys and earmarks is given up,
  * and its VMs are gone (DESIGN 4.10). */
 static enum owner_code code_of_lost(enum owner_call_kind kind)
 {
@@ -387,7 +387,7 @@ static enum owner_code code_of_lost(enum owner_call_kind kind)
     case OWNER_RENEW:
     case OWNER_ACCESS:
         return OWNER_NOT_FOUND;
-    case OWNER_HOLD:
+    case OWNER_EARMARK:
         return OWNER_ELSEWHERE;
     case OWNER_DONE:
     case OWNER_RELEASE:
@@ -409,7 +409,7 @@ bool router_call(struct router *r, uint32_t to, const struct owner_call *call, c
 {
     if (forgotten(r, to)) {
         const struct owner_answer lost = {
-            .ticket = call->ticket, .kind = call->kind, .code = code_of_lost(call->kind)};
+            .cookie = call->cookie, .kind = call->kind, .code = code_of_lost(call->kind)};
         router_answer(r, &lost, now);
         return true;
     }

@@ -23,9 +23,9 @@ struct router;
 struct router_hooks {
     void (*answer)(void *user, const struct owner_answer *answer, struct owner_now now);
     /* No owner was reached: nothing was done and nothing will be. */
-    void (*not_sent)(void *user, uint64_t ticket, struct owner_now now);
+    void (*not_sent)(void *user, uint64_t cookie, struct owner_now now);
     /* It may have been reached, and no answer will come. */
-    void (*lost)(void *user, uint64_t ticket, struct owner_now now);
+    void (*lost)(void *user, uint64_t cookie, struct owner_now now);
 };
 
 struct router_config {
@@ -68,7 +68,7 @@ uint32_t router_key_home(const struct router *r);
 struct owner *router_owner(const struct router *r, uint32_t tag);
 /* Members changed: nobody waits for a slice's former leader any more. */
 void router_members(struct router *r, struct owner_now now);
-/* True: one hook will be called for its ticket, now or later. False: it was not sent. `token` NULL:
+/* True: one hook will be called for its cookie, now or later. False: it was not sent. `token` NULL:
  * a call that needs none. `parent` (may be NULL): the user's call that it is made for. Its trace
  * goes on; its deadline bounds what begins something, but not what brings it to its end. */
 bool router_call(struct router *r, uint32_t to, const struct owner_call *call, const char *token,

@@ -29,22 +29,22 @@ const char *text_intern(const char *text)
     return kept[count++];
 }
 
-static void hold_fill(Fly__V1__HoldId *pb, const struct hold_id *hold)
+static void earmark_fill(Fly__V1__EarmarkId *pb, const struct earmark_id *earmark)
 {
-    *pb = (Fly__V1__HoldId)FLY__V1__HOLD_ID__INIT;
-    pb->slice = hold->slice;
-    pb->term = hold->term;
-    pb->boot = hold->boot;
-    pb->counter = hold->counter;
+    *pb = (Fly__V1__EarmarkId)FLY__V1__EARMARK_ID__INIT;
+    pb->slice = earmark->slice;
+    pb->term = earmark->term;
+    pb->boot = earmark->boot;
+    pb->counter = earmark->counter;
 }
 
-static bool hold_read(const Fly__V1__HoldId *pb, struct hold_id *out)
+static bool earmark_read(const Fly__V1__EarmarkId *pb, struct earmark_id *out)
 {
-    *out = (struct hold_id){.slice = 0};
+    *out = (struct earmark_id){.slice = 0};
     if (pb == NULL) {
         return true;
     }
-    *out = (struct hold_id){
+    *out = (struct earmark_id){
         .slice = pb->slice, .term = pb->term, .boot = pb->boot, .counter = pb->counter};
     return pb->slice <= FLY_TAG_MAX;
 }
@@ -99,12 +99,12 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     m->pb.digest =
         (ProtobufCBinaryData){.len = FLY_DIGEST_SIZE, .data = (uint8_t *)call->digest.bytes};
     m->pb.commit = call->commit;
-    if (call->hold.slice != 0) {
-        hold_fill(&m->hold, &call->hold);
-        m->pb.hold = &m->hold;
+    if (call->earmark.slice != 0) {
+        earmark_fill(&m->earmark, &call->earmark);
+        m->pb.earmark = &m->earmark;
     }
     if (call->replaces.slice != 0) {
-        hold_fill(&m->replaces, &call->replaces);
+        earmark_fill(&m->replaces, &call->replaces);
         m->pb.replaces = &m->replaces;
     }
     m->pb.vm = call->vm;
@@ -268,8 +268,8 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
     if (!terms_read(pb, &c)) {
         return bad(error, "term");
     }
-    if (!hold_read(pb->hold, &c.hold) || !hold_read(pb->replaces, &c.replaces)) {
-        return bad(error, "hold");
+    if (!earmark_read(pb->earmark, &c.earmark) || !earmark_read(pb->replaces, &c.replaces)) {
+        return bad(error, "earmark");
     }
     if (!fly_copy_string(c.subject, sizeof c.subject, pb->subject) ||
         !fly_copy_string(c.name, sizeof c.name, pb->name) ||
@@ -309,9 +309,9 @@ void slice_answer_fill(struct slice_answer_message *m, const struct owner_answer
     if (answer->text != NULL) {
         m->pb.text = (char *)answer->text;
     }
-    if (answer->hold.slice != 0) {
-        hold_fill(&m->hold, &answer->hold);
-        m->pb.hold = &m->hold;
+    if (answer->earmark.slice != 0) {
+        earmark_fill(&m->earmark, &answer->earmark);
+        m->pb.earmark = &m->earmark;
     }
     if (answer->code == OWNER_VM || (answer->code == OWNER_REFUSED && answer->vm.id != 0)) {
         vm_message_fill(&m->vm, &answer->vm);
@@ -459,12 +459,13 @@ enum fly_status slice_answer_read(const Fly__V1__SliceCallReply *pb, enum owner_
         .kind = kind, .replayed = pb->replayed, .vm_id = pb->vm_id, .generation = pb->generation};
     enum fly_status status = FLY_OK;
 
-    if (pb->code < OWNER_VM || pb->code > OWNER_UNKNOWN || !hold_read(pb->hold, &a.hold)) {
+    if (pb->code < OWNER_VM || pb->code > OWNER_UNKNOWN || !earmark_read(pb->earmark, &a.earmark)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "the slice owner's response is invalid");
     }
     a.code = (enum owner_code)pb->code;
-    bool needs_hold = a.code == OWNER_HELD || a.code == OWNER_BOUND || a.code == OWNER_VM_ELSEWHERE;
-    if ((needs_hold && a.hold.slice == 0) || (a.code == OWNER_VM && pb->vm == NULL) ||
+    bool needs_earmark =
+        a.code == OWNER_EARMARKED || a.code == OWNER_BOUND || a.code == OWNER_VM_ELSEWHERE;
+    if ((needs_earmark && a.earmark.slice == 0) || (a.code == OWNER_VM && pb->vm == NULL) ||
         (a.code == OWNER_REFUSED && (pb->status == FLY_OK || pb->status > FLY_UNAUTHENTICATED))) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "the slice owner's response is incomplete");

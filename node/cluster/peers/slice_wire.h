@@ -18,15 +18,15 @@
 
 struct slice_call_message {
     Fly__V1__SliceCallRequest pb;
-    Fly__V1__HoldId hold;
-    Fly__V1__HoldId replaces;
+    Fly__V1__EarmarkId earmark;
+    Fly__V1__EarmarkId replaces;
     struct devices_message devices;
     struct devices_message max_devices;
 };
 
 struct slice_answer_message {
     Fly__V1__SliceCallReply pb;
-    Fly__V1__HoldId hold;
+    Fly__V1__EarmarkId earmark;
     Fly__V1__SliceRoom room;
     Fly__V1__HostLack lack;
     struct vm_message vm;
@@ -35,7 +35,7 @@ struct slice_answer_message {
 /* token_hash NULL: none. */
 void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct owner_call *call,
                      const uint8_t *token_hash);
-/* INVALID_ARGUMENT names the field. The ticket is 0; a MACHINE call is refused: it never travels.
+/* INVALID_ARGUMENT names the field. The cookie is 0; a MACHINE call is refused: it never travels.
  */
 enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *out,
                                 struct fly_error *error);

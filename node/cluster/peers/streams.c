@@ -525,7 +525,7 @@ void streams_tick(struct streams *s, int64_t now_ms)
     for (uint32_t i = 0; i < s->count; i++) {
         struct stream *st = s->slots[i];
         repair(s, st, now_ms);
-        event_expiry_turn(&st->expiry, &st->retain, st->incarnation, now_ms);
+        event_expiry_tick(&st->expiry, &st->retain, st->incarnation, now_ms);
     }
     if (s->hearsay != NULL) {
         hearsay_tick(s->hearsay, now_ms);

@@ -53,12 +53,12 @@ enum {
     LEDGER_UNLISTED = 1 << 3,     /* the machine has no row any more */
     LEDGER_EXCEEDED = 1 << 4,     /* its VMs need more than its row offers */
     LEDGER_CLOSED = 1 << 5,       /* its row, or the lack of one, keeps it cordoned */
-    LEDGER_CLAIMED = 1 << 6,      /* it came with a cordon, and its claim is not settled yet */
+    LEDGER_BID = 1 << 6,          /* it came with a cordon, and its bid is not settled yet */
     LEDGER_RETIRED = 1 << 8,      /* of LEDGER_PEER_GONE: the slice keeps its allocations */
     LEDGER_SPENT = 1 << 9,        /* and has nothing left, so a key holder may forget it */
     LEDGER_NEW_ADDRESS = 1 << 10, /* it got its address in 0.19.0 or later */
     LEDGER_ESTABLISHED = 1 << 11, /* it has not, and no other file governs it (row_identity.h) */
-    LEDGER_WAS_OPEN = 1 << 12,    /* only a fence has closed it, so it needs no claim to open */
+    LEDGER_WAS_OPEN = 1 << 12,    /* only a fence has closed it, so it needs no bid to open */
     LEDGER_NO_DEVICES = 1 << 13,  /* the row of a machine that is to come lists none */
 };
 

@@ -9,7 +9,7 @@
  *   - Releases up to 0.17.0 let two peers list one address under different names. Such machines
  *     stay distinct while each has that address in its own peer's file (LEDGER_ESTABLISHED).
  *
- * The reconciliation, the claims, the cordons, lookups by name and `doctor` all decide by
+ * The reconciliation, the bids, the cordons, lookups by name and `doctor` all decide by
  * row_identify. Pure.
  */
 #ifndef FLY_NODE_LEDGER_CORE_ROW_IDENTITY_H

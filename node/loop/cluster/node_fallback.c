@@ -313,7 +313,7 @@ static void serve_gossip(struct front *f, const struct front_request *in)
 /* --- the feature --- */
 
 /* It needs no deadline, because the loop of a node with gossip turns twice a second. */
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct node *n = f->config.agent_user;
 
@@ -341,6 +341,6 @@ static const struct front_method methods[] = {
 const struct feature fallback_feature = {
     .methods = FEATURE_METHODS(methods),
     .state_size = sizeof(struct routes),
-    .turn = turn,
+    .tick = tick,
     .destroy = destroy,
 };

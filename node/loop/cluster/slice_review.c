@@ -50,7 +50,7 @@ void node_judge_slices(struct node *n, struct owner_now now)
         } else if (st->local) {
             state.placeable = atomic_load(&n->serving);
             state.changing = !n->inventory_applied;
-            state.claiming = !n->inventory_applied || n->applying.claiming;
+            state.bidding = !n->inventory_applied || n->applying.bidding;
             state.stale_ms = host_owner(n->host) == NULL ? INT64_MAX : 0;
         } else {
             state.placeable = owner != NULL && owner->meta.serving &&

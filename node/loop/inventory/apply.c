@@ -7,12 +7,12 @@
 
 static void apply(struct node *n, struct rounds *a, struct owner_now now)
 {
-    const bool was_claiming = a->claiming;
+    const bool was_bidding = a->bidding;
 
     a->lists_devices = cluster_version_has(n->directory.version, CHANGE_DEVICE_LISTS);
-    rounds_turn(a, now);
+    rounds_tick(a, now);
     n->inventory_applied = n->applying.has_applied;
-    if (a->claiming != was_claiming) {
+    if (a->bidding != was_bidding) {
         node_judge_slices(n, now);
     }
 }

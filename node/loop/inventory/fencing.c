@@ -261,7 +261,7 @@ static void investigate(struct node *n, struct fencing_state *s, struct owner_no
 
 /* --- the feature --- */
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct fencing_state *s = feature_state(f, &fencing_feature);
     struct node *n = f->config.agent_user;
@@ -305,7 +305,7 @@ static void destroy(struct front *f)
 
 const struct feature fencing_feature = {
     .state_size = sizeof(struct fencing_state),
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .close = close_fencing,
     .destroy = destroy,

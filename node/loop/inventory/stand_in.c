@@ -40,7 +40,7 @@ void node_stand_in_judge(struct node *n, uint32_t tag, struct catalog_slice_stat
     for (size_t i = 0; i < STANDBYS_MAX; i++) {
         if (n->standbys[i].rows != NULL && n->standbys[i].tag == tag) {
             is_here = true;
-            state->claiming = n->standbys[i].rows->applying.claiming;
+            state->bidding = n->standbys[i].rows->applying.bidding;
         }
     }
     state->stood_in = front_ledger_stands_in(n->front, tag) &&

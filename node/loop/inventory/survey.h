@@ -1,5 +1,5 @@
 /*
- * survey - what a leader knows of the other slices, which decides whether it may claim and open.
+ * survey - what a leader knows of the other slices, which decides whether it may bid and open.
  */
 #ifndef FLY_NODE_LOOP_INVENTORY_SURVEY_H
 #define FLY_NODE_LOOP_INVENTORY_SURVEY_H

@@ -169,16 +169,16 @@ void group_planned(struct group_course *c, uint32_t made, const struct group_cho
     c->end = made + (choice->is_complete || partial ? choice->found : 0);
 }
 
-bool group_turn_take(struct group_turn *t, uint64_t holder, int64_t now_ms)
+bool group_lock_take(struct group_lock *t, uint64_t holder, int64_t now_ms)
 {
     if (t->holder != holder && now_ms < t->until_ms) {
         return false;
     }
-    *t = (struct group_turn){holder, now_ms + GROUP_TURN_MS};
+    *t = (struct group_lock){holder, now_ms + GROUP_LOCK_MS};
     return true;
 }
 
-void group_turn_end(struct group_turn *t, uint64_t holder)
+void group_lock_end(struct group_lock *t, uint64_t holder)
 {
     t->until_ms = t->holder == holder ? 0 : t->until_ms;
 }

@@ -1,7 +1,7 @@
 /*
  * group - chooses the machines of a booking that names none, or several.
  *
- *   probe the next key ─ no VM ─▶ take the turn ─▶ plan ─▶ book each machine by its name
+ *   probe the next key ─ no VM ─▶ take the lock ─▶ plan ─▶ book each machine by its name
  *                                                   ▲            │ one was taken meanwhile
  *                                                   └────────────┘
  *
@@ -13,7 +13,7 @@
 
 #include "proto/model/placement.h"
 
-enum { GROUP_PLANS_MAX = 8, GROUP_TURN_MS = 5000 };
+enum { GROUP_PLANS_MAX = 8, GROUP_LOCK_MS = 5000 };
 
 /* --- the choice --- */
 
@@ -75,16 +75,16 @@ bool group_plans_again(const struct group_course *c, uint32_t made);
 void group_planned(struct group_course *c, uint32_t made, const struct group_choice *choice,
                    bool partial);
 
-/* --- the turn --- */
+/* --- the lock --- */
 
 /* One node grants it, so that two requests do not each get half of the machines and both fail. It
  * is no condition for safety, and lapses unless its holder asks again. All zero at first. */
-struct group_turn {
+struct group_lock {
     uint64_t holder;
     int64_t until_ms;
 };
 
-bool group_turn_take(struct group_turn *t, uint64_t holder, int64_t now_ms);
-void group_turn_end(struct group_turn *t, uint64_t holder);
+bool group_lock_take(struct group_lock *t, uint64_t holder, int64_t now_ms);
+void group_lock_end(struct group_lock *t, uint64_t holder);
 
 #endif

@@ -18,7 +18,7 @@ static void finish(struct launch *l, enum launch_end end, enum owner_code code)
 /* The end of a launch that got no VM: UNKNOWN where one may still come. */
 static void finish_without(struct launch *l, enum owner_code code)
 {
-    bool doubt = l->doubt_open || l->doubt_hold;
+    bool doubt = l->doubt_open || l->doubt_earmark;
 
     if (l->at == LAUNCH_AT_DESCRIBE) { /* the VM is certain, and only its description is missing */
         finish(l, LAUNCH_OK, OWNER_VM_ELSEWHERE);
@@ -82,14 +82,14 @@ static void finish_vm(struct launch *l, const struct owner_answer *a, uint32_t s
     finish(l, LAUNCH_OK, OWNER_VM);
 }
 
-/* The home knows only the VM's id, and that the request is the same. Closing the hold from which
+/* The home knows only the VM's id, and that the request is the same. Closing the earmark from which
  * the VM came changes nothing, and makes its owner describe the VM. */
 static void found_elsewhere(struct launch *l, const struct owner_answer *a, int64_t now_ms)
 {
     struct vm *vm = &l->result.vm;
 
     l->result.vm_id = a->vm_id;
-    l->result.slice = a->hold.slice;
+    l->result.slice = a->earmark.slice;
     l->result.replayed = a->replayed;
     *vm = (struct vm){.id = a->vm_id,
                       .key = l->spec.key,
@@ -104,7 +104,7 @@ static void found_elsewhere(struct launch *l, const struct owner_answer *a, int6
         finish(l, LAUNCH_OK, OWNER_VM_ELSEWHERE);
         return;
     }
-    l->bound = a->hold;
+    l->bound = a->earmark;
     l->spec.deadline_ms = launch_optional_until(l, now_ms);
     go(l, LAUNCH_AT_DESCRIBE, now_ms);
 }
@@ -165,8 +165,8 @@ static bool follows_home(const struct launch *l)
            l->next_candidate >= region->candidate_count - region->unlikely_count;
 }
 
-/* Asks the next candidate that is not home to hold; none left: there is no room. */
-static void next_hold(struct launch *l, int64_t now_ms)
+/* Asks the next candidate that is not home for an earmark; none left: there is no room. */
+static void next_earmark(struct launch *l, int64_t now_ms)
 {
     const struct launch_region *region = launch_region(l);
 
@@ -177,7 +177,7 @@ static void next_hold(struct launch *l, int64_t now_ms)
     const bool home_is_next =
         launch_passes_home(l) && l->spec.packing == PACKING_NONE && follows_home(l);
     if (l->next_candidate < region->candidate_count && !home_is_next) {
-        go(l, LAUNCH_AT_HOLD, now_ms);
+        go(l, LAUNCH_AT_EARMARK, now_ms);
     } else if (launch_passes_home(l)) {
         l->home_late = true;
         go(l, LAUNCH_AT_OPEN, now_ms);
@@ -186,8 +186,8 @@ static void next_hold(struct launch *l, int64_t now_ms)
     }
 }
 
-/* The key is bound to somebody's hold: only its owner knows whether a VM came of it. */
-static void close_bound(struct launch *l, const struct hold_id *bound, int64_t now_ms)
+/* The key is bound to somebody's earmark: only its owner knows whether a VM came of it. */
+static void close_bound(struct launch *l, const struct earmark_id *bound, int64_t now_ms)
 {
     l->bound = *bound;
     go(l, LAUNCH_AT_CLOSE, now_ms);
@@ -197,15 +197,15 @@ static void close_bound(struct launch *l, const struct hold_id *bound, int64_t n
 static void pass_over(struct launch *l, int64_t now_ms)
 {
     l->result.full[l->result.region].silent = launch_region(l)->candidates[l->next_candidate++];
-    next_hold(l, now_ms);
+    next_earmark(l, now_ms);
 }
 
-/* The hold that the key is bound to is dead: home may decide anew. */
-static void open_again(struct launch *l, const struct hold_id *dead, int64_t now_ms)
+/* The earmark that the key is bound to is dead: home may decide anew. */
+static void open_again(struct launch *l, const struct earmark_id *dead, int64_t now_ms)
 {
     l->replaces = *dead;
-    l->hold = (struct hold_id){.slice = 0};
-    l->doubt_hold = false;
+    l->earmark = (struct earmark_id){.slice = 0};
+    l->doubt_earmark = false;
     enter(l, 0, now_ms);
 }
 
@@ -215,7 +215,7 @@ static void refused(struct launch *l, const struct owner_answer *a, int64_t now_
         blame(l, a->status, a->text, false);
         pause_then_again(l, now_ms);
     } else {
-        launch_give_up_hold(l);
+        launch_give_up_earmark(l);
         finish_refused(l, a->status, a->text);
     }
 }
@@ -224,17 +224,17 @@ static void refused(struct launch *l, const struct owner_answer *a, int64_t now_
 static bool settled_by_key(struct launch *l, const struct owner_answer *a, int64_t now_ms)
 {
     if (a->code == OWNER_VM) {
-        launch_give_up_hold(l);
+        launch_give_up_earmark(l);
         finish_vm(l, a, l->home);
         return true;
     }
     if (a->code == OWNER_VM_ELSEWHERE) {
-        launch_give_up_hold(l);
+        launch_give_up_earmark(l);
         found_elsewhere(l, a, now_ms);
         return true;
     }
     if (a->code == OWNER_CANCELLED || a->code == OWNER_KEY_REUSED) {
-        launch_give_up_hold(l);
+        launch_give_up_earmark(l);
         finish(l, l->spec.cancel ? LAUNCH_OK : LAUNCH_NOT_DONE, a->code);
         return true;
     }
@@ -243,7 +243,7 @@ static bool settled_by_key(struct launch *l, const struct owner_answer *a, int64
         return true;
     }
     if (a->code == OWNER_KEY_EXPIRED || a->code == OWNER_KEY_INVALID) {
-        launch_give_up_hold(l);
+        launch_give_up_earmark(l);
         finish_without(l, a->code);
         return true;
     }
@@ -256,10 +256,10 @@ static void at_open(struct launch *l, const struct owner_answer *a, int64_t now_
         return;
     }
     if (a->code == OWNER_BOUND) {
-        close_bound(l, &a->hold, now_ms);
+        close_bound(l, &a->earmark, now_ms);
     } else if (a->code == OWNER_ELSEWHERE) {
         room_widen(&l->result.room, &a->room);
-        next_hold(l, now_ms);
+        next_earmark(l, now_ms);
     } else if (a->code == OWNER_REFUSED) {
         refused(l, a, now_ms);
     } else { /* BUSY: another try may make the VM; UNKNOWN: ours may have */
@@ -268,20 +268,20 @@ static void at_open(struct launch *l, const struct owner_answer *a, int64_t now_
     }
 }
 
-static void at_hold(struct launch *l, const struct owner_answer *a, int64_t now_ms)
+static void at_earmark(struct launch *l, const struct owner_answer *a, int64_t now_ms)
 {
     /* A VM may have outlived its key's home. The successor must bind the key before the user is
      * told of that VM, or the next retry could get another. */
     const bool has_survived =
         a->code == OWNER_VM && l->spec.has_successor && !key_minted(&l->spec.key);
 
-    if (a->code == OWNER_HELD || has_survived) {
-        l->hold = a->hold;
+    if (a->code == OWNER_EARMARKED || has_survived) {
+        l->earmark = a->earmark;
         go(l, LAUNCH_AT_BIND, now_ms);
         return;
     }
     if (a->code == OWNER_VM) { /* an earlier try had got this far */
-        launch_tell_home(l, &a->hold, a->vm_id);
+        launch_tell_home(l, &a->earmark, a->vm_id);
         finish_vm(l, a, launch_region(l)->candidates[l->next_candidate]);
         return;
     }
@@ -291,7 +291,7 @@ static void at_hold(struct launch *l, const struct owner_answer *a, int64_t now_
     }
     room_widen(&l->result.room, &a->room);
     l->next_candidate++;
-    next_hold(l, now_ms);
+    next_earmark(l, now_ms);
 }
 
 static void at_bind(struct launch *l, const struct owner_answer *a, int64_t now_ms)
@@ -299,19 +299,20 @@ static void at_bind(struct launch *l, const struct owner_answer *a, int64_t now_
     if (settled_by_key(l, a, now_ms)) {
         return;
     }
-    if (a->code == OWNER_BOUND && hold_equal(&a->hold, &l->hold)) {
+    if (a->code == OWNER_BOUND && earmark_equal(&a->earmark, &l->earmark)) {
         l->doubt_open = false; /* a late Open finds the key bound */
-        l->doubt_hold = true;
+        l->doubt_earmark = true;
         go(l, LAUNCH_AT_COMMIT, now_ms);
     } else if (a->code == OWNER_BOUND) {
-        l->doubt_hold = false; /* ours was not taken, and is closed before anybody could bind it */
-        launch_give_up_hold(l);
-        close_bound(l, &a->hold, now_ms);
+        l->doubt_earmark =
+            false; /* ours was not taken, and is closed before anybody could bind it */
+        launch_give_up_earmark(l);
+        close_bound(l, &a->earmark, now_ms);
     } else if (a->code == OWNER_REFUSED) {
         refused(l, a, now_ms);
     } else {
         l->doubt_open |= a->code == OWNER_BUSY;
-        l->doubt_hold |= a->code == OWNER_UNKNOWN;
+        l->doubt_earmark |= a->code == OWNER_UNKNOWN;
         pause_then_again(l, now_ms);
     }
 }
@@ -320,11 +321,11 @@ static void at_commit(struct launch *l, const struct owner_answer *a, int64_t no
 {
     switch (a->code) {
     case OWNER_VM:
-        launch_tell_home(l, &l->hold, a->vm_id);
-        finish_vm(l, a, l->hold.slice);
+        launch_tell_home(l, &l->earmark, a->vm_id);
+        finish_vm(l, a, l->earmark.slice);
         return;
     case OWNER_DEAD: {
-        const struct hold_id dead = l->hold;
+        const struct earmark_id dead = l->earmark;
         open_again(l, &dead, now_ms);
         return;
     }
@@ -338,7 +339,7 @@ static void at_commit(struct launch *l, const struct owner_answer *a, int64_t no
             return;
         }
         break;
-    case OWNER_HELD:
+    case OWNER_EARMARKED:
     case OWNER_ELSEWHERE:
     case OWNER_BOUND:
     case OWNER_VM_ELSEWHERE:
@@ -351,8 +352,8 @@ static void at_commit(struct launch *l, const struct owner_answer *a, int64_t no
     default:
         break;
     }
-    /* Not committed: have it said that the hold is dead, then home may decide anew. */
-    const struct hold_id ours = l->hold;
+    /* Not committed: have it said that the earmark is dead, then home may decide anew. */
+    const struct earmark_id ours = l->earmark;
     close_bound(l, &ours, now_ms);
 }
 
@@ -363,24 +364,24 @@ static void at_close(struct launch *l, const struct owner_answer *a, int64_t now
         finish_vm(l, a, l->bound.slice);
     } else if (a->code == OWNER_DEAD || (a->code == OWNER_KEY_EXPIRED && l->spec.cancel)) {
         /* Forgotten is as good as dead for a cancel, but home must say so: a launch may be under
-         * way there that replaces this very hold. */
-        const struct hold_id dead = l->bound;
+         * way there that replaces this very earmark. */
+        const struct earmark_id dead = l->bound;
         open_again(l, &dead, now_ms);
-    } else if (a->code == OWNER_KEY_EXPIRED) { /* whatever came of the hold is forgotten there */
+    } else if (a->code == OWNER_KEY_EXPIRED) { /* whatever came of the earmark is forgotten there */
         finish_without(l, a->code);
     } else if (a->code == OWNER_REFUSED) {
-        l->doubt_hold = true; /* whoever bound the key may still get a VM */
+        l->doubt_earmark = true; /* whoever bound the key may still get a VM */
         blame(l, a->status, a->text, false);
         pause_then_again(l, now_ms);
     } else {
-        l->doubt_hold = true;
+        l->doubt_earmark = true;
         pause_then_again(l, now_ms);
     }
 }
 
 void launch_receive(struct launch *l, const struct owner_answer *answer, int64_t now_ms)
 {
-    if (l->result.end != LAUNCH_RUNNING || !l->waiting || answer->ticket != l->ticket) {
+    if (l->result.end != LAUNCH_RUNNING || !l->waiting || answer->cookie != l->cookie) {
         return;
     }
     l->waiting = false;
@@ -389,8 +390,8 @@ void launch_receive(struct launch *l, const struct owner_answer *answer, int64_t
     case LAUNCH_AT_OPEN:
         at_open(l, answer, now_ms);
         break;
-    case LAUNCH_AT_HOLD:
-        at_hold(l, answer, now_ms);
+    case LAUNCH_AT_EARMARK:
+        at_earmark(l, answer, now_ms);
         break;
     case LAUNCH_AT_BIND:
         at_bind(l, answer, now_ms);
@@ -419,9 +420,9 @@ static void doubt(struct launch *l)
     case LAUNCH_AT_BIND:
     case LAUNCH_AT_COMMIT:
     case LAUNCH_AT_CLOSE:
-        l->doubt_hold = true;
+        l->doubt_earmark = true;
         break;
-    case LAUNCH_AT_HOLD: /* a hold alone becomes nothing */
+    case LAUNCH_AT_EARMARK: /* an earmark alone becomes nothing */
     case LAUNCH_AT_DESCRIBE:
     default:
         break;
@@ -430,7 +431,7 @@ static void doubt(struct launch *l)
 
 static void again_or_next(struct launch *l, int64_t now_ms)
 {
-    if (l->at == LAUNCH_AT_HOLD) {
+    if (l->at == LAUNCH_AT_EARMARK) {
         l->waiting = false;
         pass_over(l, now_ms);
     } else {
@@ -438,16 +439,17 @@ static void again_or_next(struct launch *l, int64_t now_ms)
     }
 }
 
-void launch_not_sent(struct launch *l, uint64_t ticket, int64_t now_ms)
+void launch_not_sent(struct launch *l, uint64_t cookie, int64_t now_ms)
 {
-    if (l->result.end != LAUNCH_RUNNING || !l->waiting || ticket != l->ticket) {
+    if (l->result.end != LAUNCH_RUNNING || !l->waiting || cookie != l->cookie) {
         return;
     }
     blame(l, FLY_UNAVAILABLE, "the slice owner is unreachable", true);
     if (l->at == LAUNCH_AT_CLOSE) {
         doubt(l); /* not ours, but whoever bound the key may still get a VM */
     }
-    bool undecided = l->at == LAUNCH_AT_OPEN && !l->spec.cancel && !l->doubt_open && !l->doubt_hold;
+    bool undecided =
+        l->at == LAUNCH_AT_OPEN && !l->spec.cancel && !l->doubt_open && !l->doubt_earmark;
     if (undecided && ++l->not_sent == LAUNCH_NOT_SENT_MAX) {
         finish_without(l, OWNER_REFUSED); /* a fresh key goes to another home at once */
         return;
@@ -455,9 +457,9 @@ void launch_not_sent(struct launch *l, uint64_t ticket, int64_t now_ms)
     again_or_next(l, now_ms);
 }
 
-void launch_lost(struct launch *l, uint64_t ticket, int64_t now_ms)
+void launch_lost(struct launch *l, uint64_t cookie, int64_t now_ms)
 {
-    if (l->result.end != LAUNCH_RUNNING || !l->waiting || ticket != l->ticket) {
+    if (l->result.end != LAUNCH_RUNNING || !l->waiting || cookie != l->cookie) {
         return;
     }
     blame(l, FLY_UNAVAILABLE, "the slice owner did not respond", true);
@@ -545,12 +547,12 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
     }
 }
 
-void launch_init(struct launch *l, const struct launch_spec *spec, uint64_t first_ticket,
+void launch_init(struct launch *l, const struct launch_spec *spec, uint64_t first_cookie,
                  uint64_t seed, int64_t now_ms)
 {
     l->spec = *spec;
     memset(&l->digest, 0, offsetof(struct launch, queue) - offsetof(struct launch, digest));
-    l->first_ticket = first_ticket;
+    l->first_cookie = first_cookie;
     FLY_CHECK(spec->region_count <= REGION_LIST_MAX);
     launch_digest(spec, &l->digest);
     l->home = key_home(&spec->key, spec->root_tag);
@@ -578,8 +580,8 @@ void launch_tick(struct launch *l, int64_t now_ms)
         if (l->waiting) {
             doubt(l);
         }
-        if (l->at == LAUNCH_AT_HOLD || l->at == LAUNCH_AT_BIND) {
-            launch_give_up_hold(l);
+        if (l->at == LAUNCH_AT_EARMARK || l->at == LAUNCH_AT_BIND) {
+            launch_give_up_earmark(l);
         }
         if (l->result.status == FLY_OK) {
             blame(l, FLY_DEADLINE_EXCEEDED, "the deadline passed before a slice owner decided",
@@ -587,7 +589,7 @@ void launch_tick(struct launch *l, int64_t now_ms)
         }
         finish_without(l, OWNER_REFUSED);
     } else if (now_ms >= l->due_ms && l->waiting) {
-        launch_lost(l, l->ticket, now_ms);
+        launch_lost(l, l->cookie, now_ms);
     } else if (now_ms >= l->due_ms) {
         int64_t pause = l->pause_ms; /* go() would start it anew */
         go(l, l->at, now_ms);

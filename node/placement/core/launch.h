@@ -4,7 +4,7 @@
  *            ┌────────────── BUSY, REFUSED: again after a pause ─┐
  *            ▼                                                   │
  *   start ▶ OPEN at home ──VM──▶ OK                              │
- *            │  │  └─ ELSEWHERE ─▶ HOLD at a candidate ─▶ BIND at home ─▶ COMMIT ─▶ OK (+ Done)
+ *            │  │  └─ ELSEWHERE ─▶ EARMARK at a candidate ─▶ BIND at home ─▶ COMMIT ─▶ OK (+ Done)
  *            │  └──── BOUND ─────▶ CLOSE there ─ VM ─▶ OK (+ Done)
  *            │                       └ DEAD ─▶ OPEN at home with `replaces`
  *            ├─ VM_ELSEWHERE ▶ DESCRIBE there ─▶ OK
@@ -12,11 +12,11 @@
  *
  * Outcomes (4.8): OK · NOT_DONE: nothing was or will be done by this call · UNKNOWN: retry the same
  * key. An Open with commit that was not answered leaves a doubt until the key has its VM, is
- * cancelled, or was bound elsewhere durably; a Bind or Commit of a hold leaves one until the VM is
- * there or the hold is DEAD. In doubt, every other end is UNKNOWN. One call is under way at a time;
- * Done and the close of a hold that is not needed go off the path. A launch whose home cannot be
- * reached for certain, and that left no doubt, ends NOT_DONE after some 50 ms: UNAVAILABLE. Relies
- * on the channel: a call is delivered at most once (it may be late, or lost).
+ * cancelled, or was bound elsewhere durably; a Bind or Commit of an earmark leaves one until the VM
+ * is there or the earmark is DEAD. In doubt, every other end is UNKNOWN. One call is under way at a
+ * time; Done and the close of an earmark that is not needed go off the path. A launch whose home
+ * cannot be reached for certain, and that left no doubt, ends NOT_DONE after some 50 ms:
+ * UNAVAILABLE. Relies on the channel: a call is delivered at most once (it may be late, or lost).
  *
  * A spec with a packing passes over a home that is not the best slice, and comes back to it when no
  * candidate has room. Of several regions the first with room gets the VM: without room in one the
@@ -24,8 +24,8 @@
  * make the VM in the one before.
  *
  * A spec that `spreads` passes over the home for the first candidate only. The home comes next if
- * that candidate is full or silent, and first after a dead hold. One failing slice therefore cannot
- * use up a launch for which the home has room.
+ * that candidate is full or silent, and first after a dead earmark. One failing slice therefore
+ * cannot use up a launch for which the home has room.
  *
  * The spec's words are the caller's: this machine moves them, it does not judge them. Pure.
  */
@@ -50,7 +50,7 @@ enum {
     LAUNCH_NOT_SENT_MAX = 4, /* Opens in a row that certainly did not leave: home is not there */
 };
 
-/* A call that the machine wants made: owner_call to the owner of slice `to`. `ticket` is set by the
+/* A call that the machine wants made: owner_call to the owner of slice `to`. `cookie` is set by the
  * machine: pass answers back with it. Off the path nobody waits for the answer. */
 struct launch_call {
     uint32_t to;
@@ -227,7 +227,7 @@ enum { LAUNCH_QUEUE_MAX = 4 };
 
 enum launch_step_name {
     LAUNCH_AT_OPEN = 1,
-    LAUNCH_AT_HOLD,
+    LAUNCH_AT_EARMARK,
     LAUNCH_AT_BIND,
     LAUNCH_AT_COMMIT,
     LAUNCH_AT_CLOSE,
@@ -243,34 +243,34 @@ struct launch {
     uint32_t home;
     uint32_t next_candidate;
     bool home_late;    /* the candidates of this region were asked before home */
-    bool waiting;      /* for the answer to `ticket` */
+    bool waiting;      /* for the answer to `cookie` */
     uint32_t not_sent; /* in a row, at OPEN without doubt */
     bool doubt_open; /* an Open with commit (or a Cancel) left and was not answered, or is another's
                       */
-    bool doubt_hold; /* a Bind or Commit of our hold left: only VM or DEAD settles it */
-    uint64_t first_ticket;
-    uint64_t ticket; /* of the last call on the path */
+    bool doubt_earmark; /* a Bind or Commit of our earmark left: only VM or DEAD settles it */
+    uint64_t first_cookie;
+    uint64_t cookie; /* of the last call on the path */
     int64_t due_ms;  /* answer is lost, or pause is over */
     int64_t pause_ms;
-    struct hold_id hold;  /* ours, elsewhere */
-    struct hold_id bound; /* the one to close */
-    struct hold_id replaces;
+    struct earmark_id earmark; /* ours, elsewhere */
+    struct earmark_id bound;   /* the one to close */
+    struct earmark_id replaces;
     struct fly_rng rng;
     uint32_t queue_count;
     struct launch_call queue[LAUNCH_QUEUE_MAX]; /* last: half of all, and not zeroed at first */
 };
 
-/* `first_ticket`: tickets first_ticket, +1, … are this launch's; at most LAUNCH_TRIES_MAX + 8. */
-void launch_init(struct launch *l, const struct launch_spec *spec, uint64_t first_ticket,
+/* `first_cookie`: cookies first_cookie, +1, … are this launch's; at most LAUNCH_TRIES_MAX + 8. */
+void launch_init(struct launch *l, const struct launch_spec *spec, uint64_t first_cookie,
                  uint64_t seed, int64_t now_ms);
 /* Next call to make; false: none now. */
 bool launch_next_call(struct launch *l, struct launch_call *out);
-/* An answer arrived. Answers to other tickets than the one waited for are ignored. */
+/* An answer arrived. Answers to other cookies than the one waited for are ignored. */
 void launch_receive(struct launch *l, const struct owner_answer *answer, int64_t now_ms);
 /* The call certainly did not reach its owner (no connection, refused before it was sent). */
-void launch_not_sent(struct launch *l, uint64_t ticket, int64_t now_ms);
+void launch_not_sent(struct launch *l, uint64_t cookie, int64_t now_ms);
 /* The call may have reached it, and no answer will come (connection broken). */
-void launch_lost(struct launch *l, uint64_t ticket, int64_t now_ms);
+void launch_lost(struct launch *l, uint64_t cookie, int64_t now_ms);
 /* Time passed. */
 void launch_tick(struct launch *l, int64_t now_ms);
 int64_t launch_deadline(const struct launch *l);

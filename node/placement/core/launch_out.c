@@ -87,17 +87,17 @@ static struct launch_call *enqueue(struct launch *l, uint32_t to, enum owner_cal
 void launch_make_call(struct launch *l, int64_t now_ms)
 {
     static const enum owner_call_kind kinds[] = {
-        [LAUNCH_AT_OPEN] = OWNER_OPEN,   [LAUNCH_AT_HOLD] = OWNER_HOLD,
+        [LAUNCH_AT_OPEN] = OWNER_OPEN,   [LAUNCH_AT_EARMARK] = OWNER_EARMARK,
         [LAUNCH_AT_BIND] = OWNER_BIND,   [LAUNCH_AT_COMMIT] = OWNER_COMMIT,
         [LAUNCH_AT_CLOSE] = OWNER_CLOSE, [LAUNCH_AT_DESCRIBE] = OWNER_CLOSE,
     };
     uint32_t to = l->home;
     enum owner_call_kind kind = kinds[l->at];
 
-    if (l->at == LAUNCH_AT_HOLD) {
+    if (l->at == LAUNCH_AT_EARMARK) {
         to = launch_region(l)->candidates[l->next_candidate];
     } else if (l->at == LAUNCH_AT_COMMIT) {
-        to = l->hold.slice;
+        to = l->earmark.slice;
     } else if (kind == OWNER_CLOSE) {
         to = l->bound.slice;
     } else if (l->at == LAUNCH_AT_OPEN && l->spec.cancel) {
@@ -113,35 +113,36 @@ void launch_make_call(struct launch *l, int64_t now_ms)
     c->commit = kind == OWNER_OPEN;
     c->count = c->commit && c->purpose != PURPOSE_KEY ? l->spec.count : 0;
     c->replaces = l->replaces;
-    c->hold = kind == OWNER_CLOSE ? l->bound : l->hold;
-    c->ticket = l->ticket = l->first_ticket + l->result.tries;
+    c->earmark = kind == OWNER_CLOSE ? l->bound : l->earmark;
+    c->cookie = l->cookie = l->first_cookie + l->result.tries;
     l->result.tries++;
     l->result.asked = to;
     l->waiting = true;
-    l->due_ms = l->at == LAUNCH_AT_HOLD && launch_passes_home(l) ? launch_optional_until(l, now_ms)
-                                                                 : now_ms + call_ms(l);
+    l->due_ms = l->at == LAUNCH_AT_EARMARK && launch_passes_home(l)
+                    ? launch_optional_until(l, now_ms)
+                    : now_ms + call_ms(l);
 }
 
-void launch_give_up_hold(struct launch *l)
+void launch_give_up_earmark(struct launch *l)
 {
-    if (l->hold.slice == 0 || l->queue_count == LAUNCH_QUEUE_MAX) {
+    if (l->earmark.slice == 0 || l->queue_count == LAUNCH_QUEUE_MAX) {
         return;
     }
-    struct launch_call *out = enqueue(l, l->hold.slice, OWNER_CLOSE);
+    struct launch_call *out = enqueue(l, l->earmark.slice, OWNER_CLOSE);
     out->off_path = true;
-    out->call.hold = l->hold;
-    out->call.ticket = l->first_ticket + LAUNCH_TRIES_MAX;
-    l->hold = (struct hold_id){.slice = 0};
+    out->call.earmark = l->earmark;
+    out->call.cookie = l->first_cookie + LAUNCH_TRIES_MAX;
+    l->earmark = (struct earmark_id){.slice = 0};
 }
 
-void launch_tell_home(struct launch *l, const struct hold_id *hold, uint64_t vm)
+void launch_tell_home(struct launch *l, const struct earmark_id *earmark, uint64_t vm)
 {
     if (l->queue_count == LAUNCH_QUEUE_MAX) {
         return; /* the next try with this key finds BOUND and asks the owner */
     }
     struct launch_call *out = enqueue(l, l->home, OWNER_DONE);
     out->off_path = true;
-    out->call.hold = *hold;
+    out->call.earmark = *earmark;
     out->call.vm = vm;
-    out->call.ticket = l->first_ticket + LAUNCH_TRIES_MAX + 1;
+    out->call.cookie = l->first_cookie + LAUNCH_TRIES_MAX + 1;
 }

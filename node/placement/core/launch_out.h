@@ -8,10 +8,10 @@
 
 /* The call of the step that it is at; its answer is waited for. */
 void launch_make_call(struct launch *l, int64_t now_ms);
-/* A hold of ours that will not be used is closed off the path; time would end it too. */
-void launch_give_up_hold(struct launch *l);
-/* Home learns, off the path, what the bound hold became. */
-void launch_tell_home(struct launch *l, const struct hold_id *hold, uint64_t vm);
+/* An earmark of ours that will not be used is closed off the path; time would end it too. */
+void launch_give_up_earmark(struct launch *l);
+/* Home learns, off the path, what the bound earmark became. */
+void launch_tell_home(struct launch *l, const struct earmark_id *earmark, uint64_t vm);
 /* How long to wait for an answer that the launch can do without: time must remain for the rest. */
 int64_t launch_optional_until(const struct launch *l, int64_t now_ms);
 

@@ -5,12 +5,12 @@
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
-void sweep_init(struct sweep *s, uint32_t tag, uint32_t root_tag, uint64_t first_ticket,
+void sweep_init(struct sweep *s, uint32_t tag, uint32_t root_tag, uint64_t first_cookie,
                 uint64_t seed, int64_t now_ms)
 {
     *s = (struct sweep){.tag = tag,
                         .root_tag = root_tag,
-                        .next_ticket = first_ticket,
+                        .next_cookie = first_cookie,
                         .due_ms = now_ms + SWEEP_ROUND_MS};
     fly_rng_seed(&s->rng, seed);
 }
@@ -24,11 +24,11 @@ void sweep_move_to(struct sweep *s, uint32_t tag, int64_t now_ms)
     s->due_ms = now_ms + SWEEP_ROUND_MS;
 }
 
-static uint64_t take_tickets(struct sweep *s, uint64_t count)
+static uint64_t take_cookies(struct sweep *s, uint64_t count)
 {
-    uint64_t first = s->next_ticket;
+    uint64_t first = s->next_cookie;
 
-    s->next_ticket += count;
+    s->next_cookie += count;
     return first;
 }
 
@@ -45,9 +45,9 @@ static void make_call(struct sweep *s, uint32_t to, enum owner_call_kind kind, i
     s->call = (struct launch_call){
         .to = to,
         .call = {.kind = kind,
-                 .ticket = take_tickets(s, 1),
+                 .cookie = take_cookies(s, 1),
                  .key = s->away.key,
-                 .hold = s->away.hold,
+                 .earmark = s->away.earmark,
                  .vm = s->away.vm},
     };
     memcpy(s->call.call.subject, s->away.subject, sizeof s->call.call.subject);
@@ -61,7 +61,7 @@ static void begin(struct sweep *s, const struct key_away *away, int64_t now_ms)
     s->counters.asked++;
     if (away->vm != 0) {
         s->step = SWEEP_CLOSE;
-        make_call(s, away->hold.slice, OWNER_CLOSE, now_ms);
+        make_call(s, away->earmark.slice, OWNER_CLOSE, now_ms);
         return;
     }
     struct launch_spec spec = {.key = away->key,
@@ -71,7 +71,7 @@ static void begin(struct sweep *s, const struct key_away *away, int64_t now_ms)
                                .deadline_ms = now_ms + SWEEP_LAUNCH_MS};
     memcpy(spec.subject, away->subject, sizeof spec.subject);
     s->step = SWEEP_BOUND;
-    launch_init(&s->launch, &spec, take_tickets(s, LAUNCH_TRIES_MAX + 8), fly_rng_next(&s->rng),
+    launch_init(&s->launch, &spec, take_cookies(s, LAUNCH_TRIES_MAX + 8), fly_rng_next(&s->rng),
                 now_ms);
 }
 
@@ -127,7 +127,7 @@ static void later(struct sweep *s, int64_t now_ms)
     next_record(s, now_ms);
 }
 
-/* The hold of a DONE record became a VM: what does not know it has forgotten it. */
+/* The earmark of a DONE record became a VM: what does not know it has forgotten it. */
 static void closed(struct sweep *s, const struct owner_answer *a, int64_t now_ms)
 {
     bool gone = a->code == OWNER_DEAD || a->code == OWNER_KEY_EXPIRED ||
@@ -144,10 +144,10 @@ static void closed(struct sweep *s, const struct owner_answer *a, int64_t now_ms
     }
 }
 
-static bool waits_for(const struct sweep *s, uint64_t ticket)
+static bool waits_for(const struct sweep *s, uint64_t cookie)
 {
     return (s->step == SWEEP_CLOSE || s->step == SWEEP_RELEASE) && !s->call_ready &&
-           ticket == s->call.call.ticket;
+           cookie == s->call.call.cookie;
 }
 
 void sweep_receive(struct sweep *s, const struct owner_answer *answer, int64_t now_ms)
@@ -155,7 +155,7 @@ void sweep_receive(struct sweep *s, const struct owner_answer *answer, int64_t n
     if (s->step == SWEEP_BOUND) {
         launch_receive(&s->launch, answer, now_ms);
         launch_may_have_ended(s, now_ms);
-    } else if (!waits_for(s, answer->ticket)) {
+    } else if (!waits_for(s, answer->cookie)) {
         return;
     } else if (s->step == SWEEP_CLOSE) {
         closed(s, answer, now_ms);
@@ -168,22 +168,22 @@ void sweep_receive(struct sweep *s, const struct owner_answer *answer, int64_t n
     }
 }
 
-void sweep_not_sent(struct sweep *s, uint64_t ticket, int64_t now_ms)
+void sweep_not_sent(struct sweep *s, uint64_t cookie, int64_t now_ms)
 {
     if (s->step == SWEEP_BOUND) {
-        launch_not_sent(&s->launch, ticket, now_ms);
+        launch_not_sent(&s->launch, cookie, now_ms);
         launch_may_have_ended(s, now_ms);
-    } else if (waits_for(s, ticket)) {
+    } else if (waits_for(s, cookie)) {
         later(s, now_ms);
     }
 }
 
-void sweep_lost(struct sweep *s, uint64_t ticket, int64_t now_ms)
+void sweep_lost(struct sweep *s, uint64_t cookie, int64_t now_ms)
 {
     if (s->step == SWEEP_BOUND) {
-        launch_lost(&s->launch, ticket, now_ms);
+        launch_lost(&s->launch, cookie, now_ms);
         launch_may_have_ended(s, now_ms);
-    } else if (waits_for(s, ticket)) {
+    } else if (waits_for(s, cookie)) {
         later(s, now_ms);
     }
 }

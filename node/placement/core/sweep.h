@@ -57,7 +57,7 @@ enum sweep_step { SWEEP_WALK = 0, SWEEP_BOUND, SWEEP_CLOSE, SWEEP_RELEASE };
 struct sweep {
     uint32_t tag; /* of the own slice */
     uint32_t root_tag;
-    uint64_t next_ticket;
+    uint64_t next_cookie;
     struct fly_rng rng;
     enum sweep_step step;
     uint32_t slot;
@@ -70,8 +70,8 @@ struct sweep {
     struct sweep_counters counters;
 };
 
-/* `first_ticket`: its calls carry this one and those above it, each once. */
-void sweep_init(struct sweep *s, uint32_t tag, uint32_t root_tag, uint64_t first_ticket,
+/* `first_cookie`: its calls carry this one and those above it, each once. */
+void sweep_init(struct sweep *s, uint32_t tag, uint32_t root_tag, uint64_t first_cookie,
                 uint64_t seed, int64_t now_ms);
 /* Gives up the walk under way. The next one is over this slice, of which the node is the leader. */
 void sweep_move_to(struct sweep *s, uint32_t tag, int64_t now_ms);
@@ -82,11 +82,11 @@ int64_t sweep_deadline(const struct sweep *s);
 /* Next call to make (also after receive, not_sent, lost); false: none now. */
 bool sweep_next_call(struct sweep *s, struct launch_call *out);
 void sweep_receive(struct sweep *s, const struct owner_answer *answer, int64_t now_ms);
-void sweep_not_sent(struct sweep *s, uint64_t ticket, int64_t now_ms);
-void sweep_lost(struct sweep *s, uint64_t ticket, int64_t now_ms);
+void sweep_not_sent(struct sweep *s, uint64_t cookie, int64_t now_ms);
+void sweep_lost(struct sweep *s, uint64_t cookie, int64_t now_ms);
 
 /* The answer to a DESTROY says that a VM is gone whose key is at home elsewhere: *out tells home,
- * off the path; the caller sets the ticket. False: nobody else has to know. */
+ * off the path; the caller sets the cookie. False: nobody else has to know. */
 bool release_after_destroy(const struct owner_answer *answer, uint32_t root_tag,
                            struct launch_call *out);
 

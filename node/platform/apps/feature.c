@@ -28,7 +28,7 @@ static void create(struct front *f)
     f->config.platform->sharing = &app_sharing;
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     if (reconciler_is_active(reconciler_of(f))) {
         sync_turn(reconciler_of(f), now.boot_ms);
@@ -64,7 +64,7 @@ const struct feature apps_feature = {
                                release_serve_methods, stage_methods, trash_methods, user_methods),
     .state_size = sizeof(struct apps_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .abandon = abandon,
     .close = close_roles,

@@ -45,7 +45,7 @@ static void keep_schedule(struct backups *b, struct owner_now now)
     }
 }
 
-static void backups_turn(struct front *f, struct owner_now now)
+static void backups_tick(struct front *f, struct owner_now now)
 {
     struct backups *b = backups_of(f);
 
@@ -73,7 +73,7 @@ const struct feature backup_feature = {
     .methods = FEATURE_METHODS(backup_methods, backup_worker_methods),
     .state_size = sizeof(struct backups),
     .create = backups_create,
-    .turn = backups_turn,
+    .tick = backups_tick,
     .deadline = backups_deadline,
     .destroy = backups_destroy,
 };

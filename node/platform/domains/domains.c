@@ -55,7 +55,7 @@ static void domains_destroy(struct front *f)
     domain_table_close(&domains_of(f)->table);
 }
 
-static void domains_turn(struct front *f, struct owner_now now)
+static void domains_tick(struct front *f, struct owner_now now)
 {
     struct domains *d = domains_of(f);
 
@@ -106,7 +106,7 @@ const struct feature domains_feature = {
     .methods = FEATURE_METHODS(domain_methods),
     .state_size = sizeof(struct domains),
     .create = domains_create,
-    .turn = domains_turn,
+    .tick = domains_tick,
     .deadline = domains_deadline,
     .abandon = domains_abandon,
     .close = domains_close,

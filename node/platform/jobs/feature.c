@@ -19,7 +19,7 @@ static void create(struct front *f)
     jobs_state(f)->work = front_work_create(f);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     front_work_turn(jobs_state(f)->work, now);
 }
@@ -54,7 +54,7 @@ const struct feature jobs_feature = {
     .methods = FEATURE_METHODS(queue_methods),
     .state_size = sizeof(struct jobs_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .stop = stop,
     .idle = idle,

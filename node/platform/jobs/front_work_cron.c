@@ -206,7 +206,7 @@ void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
 bool work_cron_look(struct front_work *w, uint32_t slice, struct owner *owner, struct owner_now now)
 {
     const struct work *work = slice_work(owner_state(owner));
-    struct desk_call lease = {.ticket = WORK_CRON_TICKET,
+    struct desk_call lease = {.cookie = WORK_CRON_TICKET,
                               .command = {.type = WORK_LEASE, .ms = LEASE_MS}};
     bool asked = false;
 

@@ -255,16 +255,16 @@ static void ask_desk(struct front_work *w, struct rpc_call *call, uint32_t slice
         fail_all(w, d);
         d = desk_of(w, slice, owner);
     }
-    c.ticket = d != NULL ? work_slot_take(w, call, slice, q->kind) : 0;
+    c.cookie = d != NULL ? work_slot_take(w, call, slice, q->kind) : 0;
     if (d == NULL) {
         front_refuse_overloaded(call, "slices");
     }
-    if (c.ticket != 0) {
+    if (c.cookie != 0) {
         d->waiting++;
-        memcpy(w->slots[(uint32_t)c.ticket].who, c.command.who, WORK_NAME_SIZE);
-        w->slots[(uint32_t)c.ticket].lease = q->lease;
-        w->slots[(uint32_t)c.ticket].next = asked->next;
-        w->slots[(uint32_t)c.ticket].worker = asked->worker;
+        memcpy(w->slots[(uint32_t)c.cookie].who, c.command.who, WORK_NAME_SIZE);
+        w->slots[(uint32_t)c.cookie].lease = q->lease;
+        w->slots[(uint32_t)c.cookie].next = asked->next;
+        w->slots[(uint32_t)c.cookie].worker = asked->worker;
         desk_call(owner_desk(owner), &c, now.boot_ms);
         if (asked->next) { /* both are in one entry of the log */
             c.command = asked->then;
@@ -389,10 +389,10 @@ static void give_back(struct owner *owner, const struct desk_answer *a, struct o
 /* Its answer was taken, and the worker waits on for the next job. */
 static bool goes_on(struct front_work *w, const struct desk_answer *a, struct owner_now now)
 {
-    struct work_slot *slot = &w->slots[(uint32_t)a->ticket];
+    struct work_slot *slot = &w->slots[(uint32_t)a->cookie];
     const bool taken = a->code == WORK_OK || a->code == WORK_REPLAYED;
 
-    if (slot->call == NULL || slot->generation != a->ticket >> 32 || !slot->next || !taken) {
+    if (slot->call == NULL || slot->generation != a->cookie >> 32 || !slot->next || !taken) {
         return false;
     }
     slot->next = false;
@@ -408,7 +408,7 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
     const struct work *work = slice_work(owner_state(owner));
     struct work_slot was;
 
-    if (a->ticket == WORK_CRON_TICKET) {
+    if (a->cookie == WORK_CRON_TICKET) {
         if (a->lease != 0 && still_so(work, a)) {
             work_cron_leased(w, d->slice, owner, a);
         }
@@ -417,7 +417,7 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
     if (goes_on(w, a, now)) {
         return;
     }
-    struct rpc_call *call = work_slot_give(w, a->ticket, &was);
+    struct rpc_call *call = work_slot_give(w, a->cookie, &was);
     if (call == NULL) { /* the answer before was refused */
         if (a->lease != 0 && still_so(work, a)) {
             give_back(owner, a, now);

@@ -335,7 +335,7 @@ static bool is_idle(const struct front *f)
     return standby_of(f)->closed || f->config.platform->fetch == NULL || f->config.tag == 0;
 }
 
-static void standby_turn(struct front *f, struct owner_now now)
+static void standby_tick(struct front *f, struct owner_now now)
 {
     struct standby *s = standby_of(f);
     const int64_t now_ms = now.boot_ms;
@@ -403,7 +403,7 @@ const struct feature standby_feature = {
     .methods = FEATURE_METHODS(standby_methods, standby_copies_methods, standby_receiver_methods),
     .state_size = sizeof(struct standby),
     .create = standby_create,
-    .turn = standby_turn,
+    .tick = standby_tick,
     .deadline = standby_deadline,
     .abandon = standby_abandon,
     .close = standby_close,

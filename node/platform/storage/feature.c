@@ -11,7 +11,7 @@ static void create(struct front *f)
     fly_list_init(&storage_state(f)->file_fetches);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     if (f->config.platform->fetch != NULL) {
         fetch_tick(f->config.platform->fetch, now.boot_ms);
@@ -30,7 +30,7 @@ const struct feature storage_feature = {
     .methods = FEATURE_METHODS(build_cache_methods, image_methods, upload_methods, volume_methods),
     .state_size = sizeof(struct storage_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .destroy = volume_records_close,
 };

@@ -129,7 +129,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
     [Slice/Gossip]="edge peer dash" [Slice/Successor]="edge peer dash" [Slice/Ledger]="edge peer dash"
     [Slice/Forget]="edge peer dash" [Slice/TokenNotes]="edge peer dash" [Slice/Cordon]=edge [Slice/Trace]=edge
     [AppMetrics/NodeRead]=edge
-    [Slice/Uses]=edge [Slice/Past]=edge [Slice/Bookable]=edge [Slice/BookingTurn]=edge
+    [Slice/Uses]=edge [Slice/Past]=edge [Slice/Bookable]=edge [Slice/BookingLock]=edge
     [Slice/Lead]=edge [AppLogs/HostRetained]=edge)
 
 step "a cluster, and another"

@@ -228,7 +228,7 @@ hit() { [ "$(hits)" -gt "$hits_before" ]; }
 # arm - one node is started again so that it is killed or stops between the calls of a launch
 arm() {
     local point
-    pick point edge-after-open edge-after-open edge-after-hold edge-after-bind edge-after-commit \
+    pick point edge-after-open edge-after-open edge-after-earmark edge-after-bind edge-after-commit \
         owner-before-append owner-before-append owner-after-append owner-after-append
     [ "$each" -ge 100 ] || pick point owner-before-append owner-after-append
     pick armed_action kill kill stop

@@ -104,8 +104,8 @@ static enum fly_status begin(struct audit *a, struct fly_error *error)
 static enum fly_status take_record(struct audit *a, const struct slice_record *r,
                                    struct fly_error *error)
 {
-    struct audit_note note = {.key = r->key, .hold = r->hold, .vm = r->vm};
-    struct audit_vm vm = {.id = r->vm, .key = r->key, .hold = r->hold, .cores = r->cores};
+    struct audit_note note = {.key = r->key, .earmark = r->earmark, .vm = r->vm};
+    struct audit_vm vm = {.id = r->vm, .key = r->key, .earmark = r->earmark, .cores = r->cores};
 
     switch (r->kind) {
     case RECORD_VM:
@@ -184,7 +184,7 @@ static enum fly_status compare_command(const struct command *command,
 /* A home's word about a key, done now. */
 static void take_note(struct audit *a, const struct command *command)
 {
-    struct audit_note note = {.key = command->key, .hold = command->hold, .vm = command->vm};
+    struct audit_note note = {.key = command->key, .earmark = command->earmark, .vm = command->vm};
 
     note.word = command->type == COMMAND_BIND     ? AUDIT_BOUND
                 : command->type == COMMAND_DONE   ? AUDIT_DONE
@@ -218,7 +218,7 @@ static enum fly_status take_events(struct audit *a, const uint8_t *data, size_t 
             a->ledger.jumps = a->ledger.jumps || command.type == COMMAND_LOSS;
         }
         if (status == FLY_OK && event != NULL) {
-            const struct audit_launch launch = {&command.key, command.subject, &command.hold};
+            const struct audit_launch launch = {&command.key, command.subject, &command.earmark};
             status = audit_event(&a->ledger, event, launches(&command) ? &launch : NULL, error);
         }
     }

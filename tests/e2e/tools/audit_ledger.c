@@ -183,7 +183,7 @@ enum fly_status audit_event(struct audit_ledger *l, const struct event *event,
             return fly_error_set(error, FLY_INTERNAL, "strange: a VM started without a launch");
         }
         vm.key = *launch->key;
-        vm.hold = *launch->hold;
+        vm.earmark = *launch->earmark;
         (void)fly_copy_string(vm.subject, sizeof vm.subject, launch->subject);
         (void)fly_copy_string(vm.machine, sizeof vm.machine, event->machine);
         (void)fly_copy_string(vm.region, sizeof vm.region, event->region);
@@ -222,7 +222,7 @@ static bool was_bound(const struct audit_ledger *l, uint32_t home, const struct 
     for (size_t i = 0; i < l->note_count; i++) {
         const struct audit_note *note = &l->notes[i];
         if (note->slice == home && same_key(note, vm) &&
-            ((note->word == AUDIT_BOUND && hold_equal(&note->hold, &vm->hold)) ||
+            ((note->word == AUDIT_BOUND && earmark_equal(&note->earmark, &vm->earmark)) ||
              (note->word == AUDIT_DONE && note->vm == vm->id))) {
             return true;
         }

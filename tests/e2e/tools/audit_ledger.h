@@ -8,7 +8,7 @@
  *
  * What can be said only when all logs were read, audit_ledger_end says:
  *
- *   unbound        a VM outside of its key's home, and home never bound the key to that hold
+ *   unbound        a VM outside of its key's home, and home never bound the key to that earmark
  *   done-nothing   home says that the key became a VM elsewhere, and there is no such VM
  *   settled        home cancelled the key, and there is a VM
  *   shared         a machine that is in two slices holds more, in both together, than it has
@@ -41,7 +41,7 @@ struct audit_vm {
     uint64_t id; /* its slice is in it */
     struct fly_key key;
     char subject[FLY_SUBJECT_SIZE];
-    struct hold_id hold; /* that it fulfilled */
+    struct earmark_id earmark; /* that it fulfilled */
     char machine[EVENT_NAME_SIZE];
     char region[EVENT_REGION_SIZE];
     uint32_t cores;
@@ -60,8 +60,8 @@ struct audit_note {
     uint32_t slice; /* who wrote it */
     struct fly_key key;
     char subject[FLY_SUBJECT_SIZE];
-    struct hold_id hold; /* BOUND: to this one */
-    uint64_t vm;         /* DONE */
+    struct earmark_id earmark; /* BOUND: to this one */
+    uint64_t vm;               /* DONE */
 };
 
 /* One slice that was read. */
@@ -104,7 +104,7 @@ enum fly_status audit_vm_start(struct audit_ledger *l, const struct audit_vm *vm
 struct audit_launch {
     const struct fly_key *key;
     const char *subject;
-    const struct hold_id *hold;
+    const struct earmark_id *earmark;
 };
 
 /* The next event: gapless. `launch` is there for a VM that starts, else NULL. */

@@ -32,11 +32,11 @@ static void drain_answers(struct sim_world *w, struct sim_slice *s)
     jobs_drain(w, s);
     while (owner_next_answer(s->owner, &a)) {
         uint32_t i = 0;
-        if (a.ticket == SIM_LOCAL_TICKET) {
+        if (a.cookie == SIM_LOCAL_COOKIE) {
             witness_answer(w, s, &a);
             continue;
         }
-        while (i < s->pending_count && s->pending[i].ticket != a.ticket) {
+        while (i < s->pending_count && s->pending[i].cookie != a.cookie) {
             i++;
         }
         if (i == s->pending_count) {
@@ -45,9 +45,9 @@ static void drain_answers(struct sim_world *w, struct sim_slice *s)
         }
         struct sim_pending p = s->pending[i];
         s->pending[i] = s->pending[--s->pending_count];
-        sim_trace(w, "s%u: answer kind %d code %d status %d to e%u ticket %llu key %s", s->index,
+        sim_trace(w, "s%u: answer kind %d code %d status %d to e%u cookie %llu key %s", s->index,
                   (int)a.kind, (int)a.code, (int)a.status, p.edge,
-                  (unsigned long long)p.edge_ticket, sim_key_text(&p.call.key));
+                  (unsigned long long)p.edge_cookie, sim_key_text(&p.call.key));
         check_answer(w, s, &p, &a);
         net_send_answer(w, s->index, &p, &a);
     }
@@ -59,7 +59,7 @@ void authority_forget_process(struct sim_world *w, struct sim_slice *s)
         struct sim_message about = {.edge = s->pending[i].edge,
                                     .edge_life = s->pending[i].edge_life,
                                     .slice = s->index,
-                                    .ticket = s->pending[i].edge_ticket};
+                                    .cookie = s->pending[i].edge_cookie};
         net_call_dropped(w, &about);
     }
     for (uint32_t i = 0; i < s->mail_count; i++) {
@@ -71,7 +71,7 @@ void authority_forget_process(struct sim_world *w, struct sim_slice *s)
     jobs_forget(s);
     s->pending_count = 0;
     s->mail_count = 0;
-    s->hold_count = 0;
+    s->earmark_count = 0;
     s->view = NULL;
     s->stopped = false;
     s->held_back = 0;
@@ -165,7 +165,7 @@ void authority_start(struct sim_world *w, struct sim_slice *s)
     if (s->held_back == 0) {
         check_recovered(w, s);
     }
-    s->holds_expired = 0;
+    s->earmarks_expired = 0;
     s->ticked_ms = authority_now(w, s).boot_ms;
     s->fresh = s->committed == 0 && !s->wiped;
     witness_start(s);
@@ -231,15 +231,15 @@ static void call_in(struct sim_world *w, struct sim_slice *s, const struct sim_m
 {
     FLY_CHECK(s->pending_count < SIM_PENDING_MAX);
     struct sim_pending *p = &s->pending[s->pending_count++];
-    *p = (struct sim_pending){.ticket = ++s->next_ticket,
+    *p = (struct sim_pending){.cookie = ++s->next_cookie,
                               .edge = m->edge,
                               .edge_life = m->edge_life,
-                              .edge_ticket = m->ticket,
+                              .edge_cookie = m->cookie,
                               .came_ms = w->now_ms,
                               .call = m->call};
-    p->call.ticket = p->ticket;
-    sim_trace(w, "s%u: call kind %d from e%u ticket %llu key %s", s->index, (int)m->call.kind,
-              m->edge, (unsigned long long)m->ticket, sim_key_text(&m->call.key));
+    p->call.cookie = p->cookie;
+    sim_trace(w, "s%u: call kind %d from e%u cookie %llu key %s", s->index, (int)m->call.kind,
+              m->edge, (unsigned long long)m->cookie, sim_key_text(&m->call.key));
     check_call_in(w, s, &p->call);
     owner_call(s->owner, &p->call, now);
     drain_answers(w, s);
@@ -270,8 +270,9 @@ void authority_turn(struct sim_world *w, struct sim_slice *s)
     struct owner_now now = authority_now(w, s);
     s->ticked_ms = now.boot_ms;
     owner_tick(s->owner, now);
-    for (; s->holds_expired < owner_counters(s->owner)->holds_expired; s->holds_expired++) {
-        cover_hit(COVER_HOLD_EXPIRED);
+    for (; s->earmarks_expired < owner_counters(s->owner)->earmarks_expired;
+         s->earmarks_expired++) {
+        cover_hit(COVER_EARMARK_EXPIRED);
     }
     uint32_t count = s->mail_count;
     s->mail_count = 0; /* nothing is pushed while a turn runs */

@@ -19,7 +19,7 @@ enum {
 
 /* A held command without a total time. */
 struct held {
-    uint64_t ticket; /* of its launch, or of its last renewal */
+    uint64_t cookie; /* of its launch, or of its last renewal */
     uint64_t vm;     /* 0: it has none yet */
     uint32_t machine;
     int64_t sent_ms;
@@ -133,7 +133,7 @@ static void extend(struct office *o)
 
     call.ttl_s = (uint32_t)sim_between(w, 30, 3600);
     call.keeps_later = sim_chance(w, 500);
-    call.addition = call.keeps_later && sim_chance(w, 500) ? o->slice.tickets + 1 : 0;
+    call.addition = call.keeps_later && sim_chance(w, 500) ? o->slice.cookies + 1 : 0;
     (void)post(&o->slice, call);
 }
 
@@ -216,10 +216,10 @@ static void run_command(struct office *o, struct held *c)
     if (c->vm == 0) {
         call = pick_size(w);
         call.terms.lease_s = LEASE_S;
-        c->ticket = lone_launch(l, call);
+        c->cookie = lone_launch(l, call);
         c->done_ms = w->now_ms + sim_between(w, 0, 3 * HOUR_MS);
     } else if (w->now_ms < c->done_ms) {
-        c->ticket = post(l, call);
+        c->cookie = post(l, call);
     } else { /* a time keeps the machine after the command */
         call = (struct owner_call){.kind = OWNER_DESTROY, .vm = c->vm, .releases = true};
         call.ttl_s = sim_chance(w, 300) ? 3600 : 0;
@@ -258,7 +258,7 @@ static void answered(struct lone *l, const struct owner_answer *a)
         agenda_note(AGENDA_EXTENSION_REFUSED);
     }
     for (struct held *c = o->commands; c < o->commands + COMMANDS; c++) {
-        if (c->ticket == a->ticket && a->code == OWNER_VM && a->vm.machine[0] != '\0') {
+        if (c->cookie == a->cookie && a->code == OWNER_VM && a->vm.machine[0] != '\0') {
             tell_command(o, c, a);
         }
     }

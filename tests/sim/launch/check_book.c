@@ -9,11 +9,11 @@
 #include "proto/model/devices.h"
 #include "tests/sim/launch/sim.h"
 
-static struct sim_hold *find_hold(struct sim_slice *s, const struct hold_id *id)
+static struct sim_earmark *find_earmark(struct sim_slice *s, const struct earmark_id *id)
 {
-    for (uint32_t i = 0; i < s->hold_count; i++) {
-        if (hold_equal(&s->holds[i].id, id)) {
-            return &s->holds[i];
+    for (uint32_t i = 0; i < s->earmark_count; i++) {
+        if (earmark_equal(&s->earmarks[i].id, id)) {
+            return &s->earmarks[i];
         }
     }
     return NULL;
@@ -23,37 +23,37 @@ void check_call_in(struct sim_world *w, struct sim_slice *s, const struct owner_
 {
     (void)w;
     if (call->kind == OWNER_COMMIT || call->kind == OWNER_CLOSE) {
-        struct sim_hold *h = find_hold(s, &call->hold);
+        struct sim_earmark *h = find_earmark(s, &call->earmark);
         if (h != NULL) {
             h->touched = true;
         }
     }
 }
 
-static void hold_given(struct sim_world *w, struct sim_slice *s, const struct sim_pending *p,
-                       const struct owner_answer *a)
+static void earmark_given(struct sim_world *w, struct sim_slice *s, const struct sim_pending *p,
+                          const struct owner_answer *a)
 {
     for (uint32_t i = 0; i < w->slice_count; i++) {
-        if (find_hold(&w->slices[i], &a->hold) != NULL) {
-            sim_fail(w, "s%u: a hold id was given out twice", s->index);
+        if (find_earmark(&w->slices[i], &a->earmark) != NULL) {
+            sim_fail(w, "s%u: an earmark id was given out twice", s->index);
         }
     }
-    FLY_CHECK(s->hold_count < SIM_HOLDS_MAX);
-    s->holds[s->hold_count++] =
-        (struct sim_hold){.id = a->hold,
-                          .cores = p->call.cores,
-                          .memory_bytes = p->call.memory_bytes,
-                          .whole = p->call.terms.whole,
-                          .until_ms = authority_now(w, s).boot_ms + s->config.hold_life_ms,
-                          .elsewhere = p->call.kind == OWNER_HOLD};
+    FLY_CHECK(s->earmark_count < SIM_EARMARKS_MAX);
+    s->earmarks[s->earmark_count++] =
+        (struct sim_earmark){.id = a->earmark,
+                             .cores = p->call.cores,
+                             .memory_bytes = p->call.memory_bytes,
+                             .whole = p->call.terms.whole,
+                             .until_ms = authority_now(w, s).boot_ms + s->config.earmark_life_ms,
+                             .elsewhere = p->call.kind == OWNER_EARMARK};
 }
 
-static void hold_over(struct sim_slice *s, const struct hold_id *id)
+static void earmark_over(struct sim_slice *s, const struct earmark_id *id)
 {
-    struct sim_hold *h = find_hold(s, id);
+    struct sim_earmark *h = find_earmark(s, id);
 
     if (h != NULL) {
-        *h = s->holds[--s->hold_count];
+        *h = s->earmarks[--s->earmark_count];
     }
 }
 
@@ -74,7 +74,7 @@ static void check_vm_told(struct sim_world *w, struct sim_slice *s, const struct
     if (vm->number != r->number || vm->cores != r->cores || vm->memory_bytes != r->memory_bytes ||
         vm->state != r->state || vm->seq != r->seq ||
         memcmp(&vm->workload, &r->workload, sizeof r->workload) != 0 || vm->want != r->want ||
-        vm->turn != r->turn || !vm_seen_equal(&vm->seen, &r->seen) ||
+        vm->tick != r->tick || !vm_seen_equal(&vm->seen, &r->seen) ||
         !key_equal(&vm->key, &r->key) || strcmp(vm->name, r->name) != 0 ||
         strcmp(vm->machine, r->machine_name) != 0 || strcmp(vm->region, r->region) != 0 ||
         strcmp(vm->subject, r->subject) != 0 || vm->created_ms != r->created_ms ||
@@ -212,15 +212,15 @@ void check_answer(struct sim_world *w, struct sim_slice *s, const struct sim_pen
     if (a->kind == OWNER_CLOSE && p->waited) {
         cover_hit(COVER_CLOSE_WAITED);
     }
-    if (a->code == OWNER_HELD) {
-        hold_given(w, s, p, a);
+    if (a->code == OWNER_EARMARKED) {
+        earmark_given(w, s, p, a);
     } else if ((a->kind == OWNER_COMMIT || a->kind == OWNER_CLOSE) && a->code != OWNER_BUSY &&
                a->code != OWNER_REFUSED &&
-               (a->code != OWNER_VM || hold_equal(&a->hold, &p->call.hold))) {
-        hold_over(s, &p->call.hold);
+               (a->code != OWNER_VM || earmark_equal(&a->earmark, &p->call.earmark))) {
+        earmark_over(s, &p->call.earmark);
     } else if (a->kind == OWNER_CANCEL) {
-        for (uint32_t i = s->hold_count; i-- > 0;) { /* it may have ended a hold at home */
-            s->holds[i].touched |= !s->holds[i].elsewhere;
+        for (uint32_t i = s->earmark_count; i-- > 0;) { /* it may have ended an earmark at home */
+            s->earmarks[i].touched |= !s->earmarks[i].elsewhere;
         }
     }
     share_check_answer(w, s, p, a);
@@ -265,21 +265,22 @@ void check_slice(struct sim_world *w, struct sim_slice *s)
         most_memory += vms * c->memory_bytes;
         inventory |= c->kind == OWNER_MACHINE || (vms > 0 && c->terms.whole);
     }
-    for (uint32_t i = s->hold_count; i-- > 0;) {
-        const struct sim_hold *h = &s->holds[i];
+    for (uint32_t i = s->earmark_count; i-- > 0;) {
+        const struct sim_earmark *h = &s->earmarks[i];
         bool committing = false;
         for (uint32_t k = 0; k < s->pending_count; k++) {
             committing |= s->pending[k].call.kind == OWNER_COMMIT &&
-                          hold_equal(&s->pending[k].call.hold, &h->id);
+                          earmark_equal(&s->pending[k].call.earmark, &h->id);
         }
         if (!committing && s->ticked_ms > h->until_ms) {
-            s->holds[i] = s->holds[--s->hold_count]; /* I4: its time is over, and a turn was made */
+            s->earmarks[i] =
+                s->earmarks[--s->earmark_count]; /* I4: its time is over, and a tick was made */
             continue;
         }
         bool surely = !h->touched && h->elsewhere &&
                       s->ticked_ms < h->until_ms; /* nothing but time can have ended it */
-        if (surely && !s->paused && s->mail_count == 0 && s->turn_at_ms == INT64_MAX) {
-            sim_fail(w, "I4: s%u: a hold will end and no turn is asked for", s->index);
+        if (surely && !s->paused && s->mail_count == 0 && s->tick_at_ms == INT64_MAX) {
+            sim_fail(w, "I4: s%u: an earmark will end and no tick is asked for", s->index);
         }
         inventory |= h->whole;
         most_cores += (uint64_t)h->cores * MILLICORES;
@@ -287,7 +288,8 @@ void check_slice(struct sim_world *w, struct sim_slice *s)
         least_cores += surely ? (uint64_t)h->cores * MILLICORES : 0;
     }
     if (!inventory && (beyond_cores > most_cores || beyond_memory > most_memory)) {
-        sim_fail(w, "I4: s%u: the book holds %llu millicores, known holds and proposals are %llu",
+        sim_fail(w,
+                 "I4: s%u: the book holds %llu millicores, known earmarks and proposals are %llu",
                  s->index, (unsigned long long)beyond_cores, (unsigned long long)most_cores);
     }
     if (beyond_cores < least_cores) {

@@ -19,8 +19,8 @@ enum {
 
 struct cleaner {
     uint32_t machine;
-    uint64_t claim;
-    uint64_t ticket; /* of the call that it waits for; 0: none */
+    uint64_t lease;
+    uint64_t cookie; /* of the call that it waits for; 0: none */
     int64_t sent_ms;
     /* The answer to that call, which is still on its way: */
     int64_t told_at_ms; /* 0: there is none */
@@ -105,9 +105,9 @@ static void ask(struct lab *l, struct cleaner *c, enum care_action action)
 {
     c->sent_ms = l->slice.w->now_ms;
     c->told_at_ms = 0;
-    c->ticket =
+    c->cookie =
         post_step(l, c->machine, "tend",
-                  (struct care_step){.action = action, .claim = c->claim, .seconds = LEASE_S});
+                  (struct care_step){.action = action, .lease = c->lease, .seconds = LEASE_S});
 }
 
 static void end_command(struct lab *l, struct cleaner *c, enum care_action action)
@@ -115,23 +115,23 @@ static void end_command(struct lab *l, struct cleaner *c, enum care_action actio
     const bool leaves_down = action == CARE_LEAVE_DOWN && c->whole;
 
     sim_trace(l->slice.w, "m%u: command %llx ends with %d", c->machine,
-              (unsigned long long)c->claim, (int)action);
+              (unsigned long long)c->lease, (int)action);
     dirt_end_command(&l->dirt[c->machine], c->vm,
                      action == CARE_SUCCEED || action == CARE_LEAVE_DOWN);
     if (!c->is_dead) {
         (void)post_step(l, c->machine, leaves_down ? "fails" : "tend",
-                        (struct care_step){.action = action, .claim = c->claim, .output = "no"});
+                        (struct care_step){.action = action, .lease = c->lease, .output = "no"});
     }
-    *c = (struct cleaner){.claim = 0};
+    *c = (struct cleaner){.lease = 0};
 }
 
 static void hear(struct lab *l, struct cleaner *c)
 {
     c->until_ms = c->sent_ms + (int64_t)c->told_left_ms;
-    c->ticket = 0;
+    c->cookie = 0;
     c->told_at_ms = 0;
     if (!c->runs && c->until_ms > l->slice.w->now_ms) {
-        sim_trace(l->slice.w, "m%u: command %llx begins", c->machine, (unsigned long long)c->claim);
+        sim_trace(l->slice.w, "m%u: command %llx begins", c->machine, (unsigned long long)c->lease);
         dirt_begin_command(l->slice.w, &l->dirt[c->machine], c->whole);
         c->runs = true;
         c->done_ms = l->slice.w->now_ms +
@@ -150,7 +150,7 @@ static void guard(struct lab *l, struct cleaner *c)
 static void work(struct lab *l, struct cleaner *c)
 {
     struct sim_world *w = l->slice.w;
-    const bool is_free = c->ticket == 0 || w->now_ms - c->sent_ms > PATIENCE_MS;
+    const bool is_free = c->cookie == 0 || w->now_ms - c->sent_ms > PATIENCE_MS;
 
     c->is_dead = c->is_dead || (c->runs && !w->healing && sim_chance(w, 10));
     if (c->is_dead) {
@@ -169,8 +169,8 @@ static void work(struct lab *l, struct cleaner *c)
         ask(l, c, CARE_RENEW);
     } else if (!c->runs && is_free && sim_chance(w, 300)) {
         c->machine = (uint32_t)sim_below(w, DIRT_MACHINES);
-        c->claim = l->slice.tickets + 1;
-        ask(l, c, CARE_CLAIM);
+        c->lease = l->slice.cookies + 1;
+        ask(l, c, CARE_LEASE);
     }
 }
 
@@ -182,14 +182,14 @@ static void tell_cleaner(struct lab *l, struct cleaner *c, const struct owner_an
 
     (void)snprintf(name, sizeof name, "m%u", c->machine);
     const uint32_t slot = slice_machine_find(s, name);
-    const struct cleaning *claimed = slice_claimed_cleaning(s, slot);
+    const struct cleaning *leased = slice_leased_cleaning(s, slot);
     c->told_at_ms = l->slice.w->now_ms + 1 + lone_delay(&l->slice);
-    c->told_left_ms = a->replayed || (!c->runs && claimed == NULL)
+    c->told_left_ms = a->replayed || (!c->runs && leased == NULL)
                           ? 0
-                          : slice_claim_left_ms(s, slot, c->claim, LEASE_S);
-    if (!c->runs && claimed != NULL) {
+                          : slice_lease_left_ms(s, slot, c->lease, LEASE_S);
+    if (!c->runs && leased != NULL) {
         c->whole = machine_cleans_whole(slice_machine_at(s, slot));
-        c->vm = claimed->vm;
+        c->vm = leased->vm;
     }
 }
 
@@ -200,7 +200,7 @@ static void answered(struct lone *slice, const struct owner_answer *a)
     struct lab *l = FLY_CONTAINER(slice, struct lab, slice);
 
     for (struct cleaner *c = l->cleaners; c < l->cleaners + CLEANERS; c++) {
-        if (c->ticket == a->ticket && c->told_at_ms == 0 && a->code == OWNER_DONE_OK) {
+        if (c->cookie == a->cookie && c->told_at_ms == 0 && a->code == OWNER_DONE_OK) {
             tell_cleaner(l, c, a);
         }
     }

@@ -15,12 +15,12 @@ static uint64_t commands[TYPES][RESULTS];
 static const char *const names[] = {COVER_LIST(COVER_NAME) COVER_RARE_LIST(COVER_NAME)};
 
 static const char *const kind_names[KINDS] = {
-    "",        "OPEN",    "COMMIT", "HOLD", "BIND",    "CLOSE",  "DONE",  "CANCEL", "DESTROY",
-    "RELEASE", "MACHINE", "LOSS",   "WANT", "OBSERVE", "EXTEND", "RENEW", "ACCESS",
+    "",        "OPEN",    "COMMIT", "EARMARK", "BIND",    "CLOSE",  "DONE",  "CANCEL", "DESTROY",
+    "RELEASE", "MACHINE", "LOSS",   "WANT",    "OBSERVE", "EXTEND", "RENEW", "ACCESS",
 };
 static const char *const code_names[CODES] = {
-    "",          "VM",      "HELD", "ELSEWHERE",  "BOUND",       "VM_ELSEWHERE", "DEAD",
-    "CANCELLED", "DONE_OK", "BUSY", "KEY_REUSED", "KEY_EXPIRED", "KEY_INVALID",  "NOT_FOUND",
+    "",          "VM",      "EARMARKED", "ELSEWHERE",  "BOUND",       "VM_ELSEWHERE", "DEAD",
+    "CANCELLED", "DONE_OK", "BUSY",      "KEY_REUSED", "KEY_EXPIRED", "KEY_INVALID",  "NOT_FOUND",
     "REFUSED",   "UNKNOWN",
 };
 static const char *const type_names[TYPES] = {
@@ -70,15 +70,15 @@ static const struct {
     enum owner_call_kind kind;
     enum owner_code code;
 } must_answer[] = {
-    {OWNER_OPEN, OWNER_VM},           {OWNER_OPEN, OWNER_HELD},
+    {OWNER_OPEN, OWNER_VM},           {OWNER_OPEN, OWNER_EARMARKED},
     {OWNER_OPEN, OWNER_ELSEWHERE},    {OWNER_OPEN, OWNER_BOUND},
     {OWNER_OPEN, OWNER_VM_ELSEWHERE}, {OWNER_OPEN, OWNER_CANCELLED},
     {OWNER_OPEN, OWNER_BUSY},         {OWNER_OPEN, OWNER_KEY_REUSED},
     {OWNER_OPEN, OWNER_KEY_EXPIRED},  {OWNER_OPEN, OWNER_KEY_INVALID},
     {OWNER_OPEN, OWNER_REFUSED},      {OWNER_OPEN, OWNER_UNKNOWN},
     {OWNER_COMMIT, OWNER_VM},         {OWNER_COMMIT, OWNER_DEAD},
-    {OWNER_COMMIT, OWNER_UNKNOWN},    {OWNER_HOLD, OWNER_HELD},
-    {OWNER_HOLD, OWNER_ELSEWHERE},    {OWNER_BIND, OWNER_BOUND},
+    {OWNER_COMMIT, OWNER_UNKNOWN},    {OWNER_EARMARK, OWNER_EARMARKED},
+    {OWNER_EARMARK, OWNER_ELSEWHERE}, {OWNER_BIND, OWNER_BOUND},
     {OWNER_BIND, OWNER_UNKNOWN},      {OWNER_CLOSE, OWNER_VM},
     {OWNER_CLOSE, OWNER_DEAD},        {OWNER_DONE, OWNER_DONE_OK},
     {OWNER_CANCEL, OWNER_CANCELLED},  {OWNER_CANCEL, OWNER_VM},

@@ -37,15 +37,15 @@
     X(PAST_START, "start with the events that led to the snapshot")                                \
     X(HELD_BACK, "leader with older entries not applied yet")                                      \
     X(NOT_READY, "call to an owner that was not ready")                                            \
-    X(HOLD_EXPIRED, "hold expired")                                                                \
+    X(EARMARK_EXPIRED, "earmark expired")                                                          \
     X(CLOSE_WAITED, "Close waited for a proposal")                                                 \
     X(WALL_JUMP, "wall clock jumped")                                                              \
     X(LEAP, "all clocks leapt")                                                                    \
     X(FORGOTTEN, "record forgotten after its last life")                                           \
     X(LAUNCH_AWAY, "VM made where its key is not at home")                                         \
-    X(LAUNCH_REPLACES, "LAUNCH replaced a dead hold")                                              \
-    X(BIND_REPLACES, "BIND replaced a dead hold")                                                  \
-    X(CANCEL_REPLACES, "CANCEL replaced a dead hold")                                              \
+    X(LAUNCH_REPLACES, "LAUNCH replaced a dead earmark")                                           \
+    X(BIND_REPLACES, "BIND replaced a dead earmark")                                               \
+    X(CANCEL_REPLACES, "CANCEL replaced a dead earmark")                                           \
     X(WATCHED, "event reached a watcher")                                                          \
     X(WATCH_RESET, "watcher was below retention")                                                  \
     X(OK_NEW, "OK, new")                                                                           \

@@ -29,9 +29,9 @@ static uint32_t slice_of_tag(struct sim_world *w, uint32_t tag)
     sim_fail(w, "a call to slice %06x, which is not there", tag);
 }
 
-static uint64_t ticket_bit(const struct sim_launch *l, uint64_t ticket)
+static uint64_t cookie_bit(const struct sim_launch *l, uint64_t cookie)
 {
-    return ticket - l->first_ticket < LAUNCH_TRIES_MAX ? UINT64_C(1) << (ticket - l->first_ticket)
+    return cookie - l->first_cookie < LAUNCH_TRIES_MAX ? UINT64_C(1) << (cookie - l->first_cookie)
                                                        : 0;
 }
 
@@ -70,15 +70,15 @@ static void check_spread(struct sim_world *w, struct sim_launch *l, const struct
     if (!spec->spreads || spec->packing != PACKING_NONE || l->home_asked) {
         return;
     }
-    l->early_holds += c->call.kind == OWNER_HOLD;
+    l->early_earmarks += c->call.kind == OWNER_EARMARK;
     l->home_asked = c->call.kind == OWNER_OPEN && c->call.purpose != PURPOSE_KEY;
     const uint32_t due = first->candidate_count > 0 && first->candidates[0] != l->launch.home;
-    if (l->early_holds > due ||
-        (l->home_asked && l->early_holds < due && c->call.replaces.slice == 0)) {
-        sim_fail(w, "key %s asks for %u holds before it asks its home, not for %u",
-                 sim_key_text(&spec->key), l->early_holds, due);
+    if (l->early_earmarks > due ||
+        (l->home_asked && l->early_earmarks < due && c->call.replaces.slice == 0)) {
+        sim_fail(w, "key %s asks for %u earmarks before it asks its home, not for %u",
+                 sim_key_text(&spec->key), l->early_earmarks, due);
     }
-    if (l->home_asked && l->early_holds > 0) {
+    if (l->home_asked && l->early_earmarks > 0) {
         cover_hit(COVER_SPREAD_HOME);
     }
 }
@@ -96,14 +96,14 @@ static void pump(struct sim_world *w, struct sim_edge *e)
         }
         while (launch_next_call(&l->launch, &c)) {
             uint32_t slice = slice_of_tag(w, c.to);
-            sim_trace(w, "e%u: calls s%u kind %d ticket %llu key %s%s", e->index, slice,
-                      (int)c.call.kind, (unsigned long long)c.call.ticket,
+            sim_trace(w, "e%u: calls s%u kind %d cookie %llu key %s%s", e->index, slice,
+                      (int)c.call.kind, (unsigned long long)c.call.cookie,
                       sim_key_text(&c.call.key), c.off_path ? " off path" : "");
             if (c.off_path && sim_chance(w, w->faults.aside_lost)) {
                 cover_hit(COVER_ASIDE_LOST);
                 continue;
             }
-            l->opens |= c.call.kind == OWNER_OPEN ? ticket_bit(l, c.call.ticket) : 0;
+            l->opens |= c.call.kind == OWNER_OPEN ? cookie_bit(l, c.call.cookie) : 0;
             l->bound |= c.call.kind == OWNER_BIND;
             l->closed |= c.call.kind == OWNER_CLOSE && !c.off_path;
             check_spread(w, l, &c);
@@ -172,25 +172,25 @@ bool edge_launch(struct sim_world *w, struct sim_edge *e, uint32_t client, uint3
                              .client = client,
                              .client_try = w->clients[client].try_id,
                              .call = check_call_begin(w, key, &digest, cancel),
-                             .first_ticket = e->next_ticket};
-    e->next_ticket += LAUNCH_TRIES_MAX + 8;
+                             .first_cookie = e->next_cookie};
+    e->next_cookie += LAUNCH_TRIES_MAX + 8;
     sim_trace(w, "e%u: c%u %s key %s cores %u", e->index, client, cancel ? "cancels" : "launches",
               sim_key_text(&k->key), cores);
-    launch_init(&l->launch, &spec, l->first_ticket, fly_rng_next(&w->rng), edge_now(w, e));
+    launch_init(&l->launch, &spec, l->first_cookie, fly_rng_next(&w->rng), edge_now(w, e));
     pump(w, e);
     return true;
 }
 
-bool edge_waits_for(const struct sim_edge *e, uint64_t ticket)
+bool edge_waits_for(const struct sim_edge *e, uint64_t cookie)
 {
     for (uint32_t i = 0; i < SIM_LAUNCHES_MAX; i++) {
         const struct sim_launch *l = &e->launches[i];
-        if (l->used && ticket - l->first_ticket < LAUNCH_TRIES_MAX + 8) {
+        if (l->used && cookie - l->first_cookie < LAUNCH_TRIES_MAX + 8) {
             return true;
         }
     }
     for (uint32_t i = 0; i < SIM_RAWS_MAX; i++) {
-        if (e->raws[i].kind != 0 && e->raws[i].ticket == ticket) {
+        if (e->raws[i].kind != 0 && e->raws[i].cookie == cookie) {
             return true;
         }
     }
@@ -201,13 +201,13 @@ bool edge_waits_for(const struct sim_edge *e, uint64_t ticket)
 
 static void raw_send(struct sim_world *w, struct sim_edge *e, struct sim_raw *raw)
 {
-    raw->ticket = e->next_ticket++;
-    raw->call.ticket = raw->ticket;
+    raw->cookie = e->next_cookie++;
+    raw->call.cookie = raw->cookie;
     raw->tries++;
-    sim_trace(w, "e%u: raw call kind %d to s%u ticket %llu", e->index, (int)raw->call.kind,
-              raw->slice, (unsigned long long)raw->ticket);
+    sim_trace(w, "e%u: raw call kind %d to s%u cookie %llu", e->index, (int)raw->call.kind,
+              raw->slice, (unsigned long long)raw->cookie);
     net_send_call(w, e, raw->slice, &raw->call, NULL);
-    sim_at(w, w->now_ms + RAW_AGAIN_MS, SIM_RAW, e->index, (uint32_t)(raw - e->raws), raw->ticket,
+    sim_at(w, w->now_ms + RAW_AGAIN_MS, SIM_RAW, e->index, (uint32_t)(raw - e->raws), raw->cookie,
            NULL);
 }
 
@@ -234,7 +234,7 @@ static void release(struct sim_world *w, struct sim_edge *e, const struct owner_
     if (!release_after_destroy(a, w->slices[0].tag, &c)) {
         return;
     }
-    c.call.ticket = e->next_ticket++;
+    c.call.cookie = e->next_cookie++;
     if (sim_chance(w, w->faults.aside_lost)) {
         cover_hit(COVER_ASIDE_LOST);
     } else {
@@ -264,15 +264,15 @@ static void raw_answered(struct sim_world *w, struct sim_edge *e, struct sim_raw
         if (oracle_vm(w->slices[vm->slice].oracle, vm->id) != NULL && !vm->revived) {
             sim_fail(w, "destroy does not find VM %llx", (unsigned long long)vm->id);
         }
-    } else if (old.kind == SIM_RAW_OPEN && a->code == OWNER_HELD) {
-        old.kind = SIM_RAW_COMMIT; /* the hold waits for us, longer than it lives now and then */
+    } else if (old.kind == SIM_RAW_OPEN && a->code == OWNER_EARMARKED) {
+        old.kind = SIM_RAW_COMMIT; /* the earmark waits for us, longer than it lives now and then */
         old.call.kind = OWNER_COMMIT;
-        old.call.hold = a->hold;
+        old.call.earmark = a->earmark;
         old.tries = 0;
         *raw = old;
-        raw->ticket = e->next_ticket++;
+        raw->cookie = e->next_cookie++;
         sim_at(w, w->now_ms + sim_between(w, 0, sim_chance(w, 600) ? 400 : 3600), SIM_RAW, e->index,
-               (uint32_t)(raw - e->raws), raw->ticket, NULL);
+               (uint32_t)(raw - e->raws), raw->cookie, NULL);
     }
 }
 
@@ -280,7 +280,7 @@ static void raw_timer(struct sim_world *w, struct sim_edge *e, const struct sim_
 {
     struct sim_raw *raw = &e->raws[event->other];
 
-    if (raw->kind == 0 || raw->ticket != event->life) {
+    if (raw->kind == 0 || raw->cookie != event->life) {
         return;
     }
     if (raw->tries < RAW_TRIES_MAX) {
@@ -297,7 +297,7 @@ static void tell(struct sim_world *w, struct sim_edge *e, const struct sim_event
     const struct sim_message *m = event->message;
 
     for (uint32_t i = 0; i < SIM_RAWS_MAX; i++) {
-        if (e->raws[i].kind != 0 && e->raws[i].ticket == m->ticket) {
+        if (e->raws[i].kind != 0 && e->raws[i].cookie == m->cookie) {
             if (event->kind == SIM_ANSWER) {
                 raw_answered(w, e, &e->raws[i], &m->answer);
             }
@@ -306,22 +306,22 @@ static void tell(struct sim_world *w, struct sim_edge *e, const struct sim_event
     }
     for (uint32_t i = 0; i < SIM_LAUNCHES_MAX; i++) {
         struct sim_launch *l = &e->launches[i];
-        if (!l->used || m->ticket - l->first_ticket >= LAUNCH_TRIES_MAX + 8) {
+        if (!l->used || m->cookie - l->first_cookie >= LAUNCH_TRIES_MAX + 8) {
             continue;
         }
         if (event->kind == SIM_ANSWER || event->kind == SIM_NOT_SENT) {
-            l->opens &= ~ticket_bit(l, m->ticket);
+            l->opens &= ~cookie_bit(l, m->cookie);
         }
         if (event->kind == SIM_ANSWER) {
-            const bool counts = m->ticket == l->launch.ticket &&
+            const bool counts = m->cookie == l->launch.cookie &&
                                 m->answer.code == OWNER_ELSEWHERE &&
                                 (l->launch.at != LAUNCH_AT_OPEN || !launch_passes_home(&l->launch));
             l->no_room[l->launch.result.region] |= (uint32_t)counts << m->slice;
             launch_receive(&l->launch, &m->answer, edge_now(w, e));
         } else if (event->kind == SIM_NOT_SENT) {
-            launch_not_sent(&l->launch, m->ticket, edge_now(w, e));
+            launch_not_sent(&l->launch, m->cookie, edge_now(w, e));
         } else {
-            launch_lost(&l->launch, m->ticket, edge_now(w, e));
+            launch_lost(&l->launch, m->cookie, edge_now(w, e));
         }
         return;
     }

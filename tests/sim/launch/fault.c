@@ -65,7 +65,7 @@ static void struck(struct sim_world *w, uint32_t edge, uint32_t slice)
             const struct sim_launch *l = &w->edges[e].launches[i];
             uint32_t tag = slice == ANY ? 0 : w->slices[slice].tag;
             between |= l->used && !l->launch.spec.cancel &&
-                       (slice == ANY || l->launch.home == tag || l->launch.hold.slice == tag ||
+                       (slice == ANY || l->launch.home == tag || l->launch.earmark.slice == tag ||
                         l->launch.bound.slice == tag);
         }
     }
@@ -208,7 +208,7 @@ static void inventory(struct sim_world *w)
     (void)edge_raw(w, some_edge(w), &raw);
 }
 
-/* Open without commit at home, and a Commit of the hold later. */
+/* Open without commit at home, and a Commit of the earmark later. */
 static void open_apart(struct sim_world *w)
 {
     struct sim_client *c = &w->clients[0];

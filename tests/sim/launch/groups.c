@@ -23,7 +23,7 @@ enum {
     TRY_MS = 8000,
     UNDO_MS = 1500,
     HEALING_STEPS_MAX = 20000,
-    TICKETS = 128, /* of one launch, or one undo */
+    COOKIES = 128, /* of one launch, or one undo */
 };
 
 enum outcome { BOOKED, REFUSED, UNDONE, REPLANNED, RESUMED, WAITED, THROUGH_TAKEOVER, OUTCOMES };
@@ -33,7 +33,7 @@ static const char *const outcome_names[OUTCOMES] = {"booked",
                                                     "undone",
                                                     "planned again",
                                                     "resumed",
-                                                    "waited for the turn",
+                                                    "waited for the lock",
                                                     "booked through a takeover"};
 static uint64_t outcomes[OUTCOMES];
 
@@ -46,7 +46,7 @@ struct request {
     bool is_refused; /* its teacher has been told so */
 };
 
-enum stage { IDLE, STARTS, LAUNCHES, WANTS_TURN, SURVEYS, UNDOES };
+enum stage { IDLE, STARTS, LAUNCHES, WANTS_LOCK, SURVEYS, UNDOES };
 
 /* A user, and the edge that works on the present try. */
 struct teacher {
@@ -60,7 +60,7 @@ struct teacher {
     struct together together;
     struct group_course course;
     struct launch launch;
-    uint64_t first_ticket;
+    uint64_t first_cookie;
     uint64_t vms[MACHINES];
     uint32_t undone;   /* a bit for each VM */
     uint32_t surveyed; /* slices */
@@ -73,11 +73,11 @@ struct school {
     struct sim_world *w;
     bool is_calm;
     struct lone slices[SLICES];
-    struct group_turn turns[SLICES];
+    struct group_lock locks[SLICES];
     struct teacher teachers[TEACHERS];
     struct request requests[REQUESTS_MAX];
     uint32_t request_count;
-    uint64_t tickets;
+    uint64_t cookies;
     const struct request *booked[PERIODS][MACHINES];
 };
 
@@ -163,10 +163,10 @@ static void judge_refusal(const struct request *r)
 
 /* --- the user --- */
 
-static void end_turn(const struct teacher *t)
+static void end_lock(const struct teacher *t)
 {
     for (uint32_t i = 0; i < SLICES; i++) {
-        group_turn_end(&school->turns[i], (uintptr_t)(t->request - school->requests) + 1);
+        group_lock_end(&school->locks[i], (uintptr_t)(t->request - school->requests) + 1);
     }
 }
 
@@ -240,8 +240,8 @@ static void launch_next(struct teacher *t)
         spec.only = 0;
     }
     t->stage = LAUNCHES;
-    t->first_ticket = school->tickets += TICKETS;
-    launch_init(&t->launch, &spec, t->first_ticket, fly_rng_next(&school->w->rng),
+    t->first_cookie = school->cookies += COOKIES;
+    launch_init(&t->launch, &spec, t->first_cookie, fly_rng_next(&school->w->rng),
                 school->w->now_ms);
 }
 
@@ -250,20 +250,20 @@ static void undo(struct teacher *t)
     t->stage = UNDOES;
     t->due_ms = school->w->now_ms + UNDO_MS;
     t->undone = 0;
-    t->first_ticket = school->tickets += TICKETS;
+    t->first_cookie = school->cookies += COOKIES;
     for (uint32_t i = 0; i < t->together.made; i++) {
         send_call(vmid_tag(t->vms[i]), &(struct owner_call){.kind = OWNER_DESTROY,
-                                                            .ticket = t->first_ticket + i,
+                                                            .cookie = t->first_cookie + i,
                                                             .subject = "ana",
                                                             .vm = t->vms[i]});
     }
 }
 
-static bool take_turn(const struct teacher *t)
+static bool take_lock(const struct teacher *t)
 {
     for (uint32_t i = 0; i < SLICES; i++) {
         if (school->slices[i].owner != NULL) {
-            return group_turn_take(&school->turns[i],
+            return group_lock_take(&school->locks[i],
                                    (uintptr_t)(t->request - school->requests) + 1,
                                    school->w->now_ms);
         }
@@ -274,12 +274,12 @@ static bool take_turn(const struct teacher *t)
 static void go_on(struct teacher *t, bool is_settled)
 {
     if (t->together.step == TOGETHER_END) {
-        end_turn(t);
+        end_lock(t);
         tell(t, t->together.end, is_settled);
     } else if (t->together.step == TOGETHER_UNDO) {
         undo(t);
     } else {
-        (void)(t->course.plans > 0 && take_turn(t));
+        (void)(t->course.plans > 0 && take_lock(t));
         launch_next(t);
     }
 }
@@ -295,7 +295,7 @@ static void launch_ended(struct teacher *t)
                result->code == OWNER_ELSEWHERE && group_plans_again(&t->course, made)) {
         outcomes[REPLANNED] += t->course.plans > 0;
         outcomes[RESUMED] += t->course.plans == 0 && made > 0;
-        t->stage = WANTS_TURN;
+        t->stage = WANTS_LOCK;
     } else {
         t->vms[made] = result->vm_id;
         together_launched(&t->together, result);
@@ -364,7 +364,7 @@ static void work(struct teacher *t)
 {
     struct sim_world *w = school->w;
 
-    if (t->stage > STARTS && is_faulty(2)) { /* the edge crashes, and its turn lapses */
+    if (t->stage > STARTS && is_faulty(2)) { /* the edge crashes, and its lock lapses */
         t->settles = false;
         tell(t, LAUNCH_UNKNOWN, false);
     } else if (t->stage == STARTS && w->now_ms >= t->due_ms) {
@@ -372,9 +372,9 @@ static void work(struct teacher *t)
         t->course = (struct group_course){0};
         t->deadline_ms = w->now_ms + (school->is_calm || w->healing ? 10 : 1) * (int64_t)TRY_MS;
         launch_next(t);
-    } else if (t->stage == WANTS_TURN && !take_turn(t)) {
+    } else if (t->stage == WANTS_LOCK && !take_lock(t)) {
         outcomes[WAITED]++;
-    } else if (t->stage == WANTS_TURN) {
+    } else if (t->stage == WANTS_LOCK) {
         t->stage = SURVEYS;
         t->surveyed = t->offer_count = 0;
     } else if (t->stage == SURVEYS) {
@@ -396,13 +396,13 @@ static void work(struct teacher *t)
 static void answered(struct lone *l, const struct owner_answer *a)
 {
     for (struct teacher *t = school->teachers; t < school->teachers + TEACHERS; t++) {
-        if (a->ticket - t->first_ticket >= TICKETS || is_faulty(20)) {
+        if (a->cookie - t->first_cookie >= COOKIES || is_faulty(20)) {
             continue;
         }
         if (t->stage == LAUNCHES) {
             launch_receive(&t->launch, a, l->w->now_ms);
         } else if (t->stage == UNDOES && a->code == OWNER_VM) {
-            t->undone |= UINT32_C(1) << (a->ticket - t->first_ticket);
+            t->undone |= UINT32_C(1) << (a->cookie - t->first_cookie);
         }
     }
 }
@@ -417,7 +417,7 @@ static void restored(struct lone *l)
 static void crashed(struct lone *l)
 {
     l->start_ms = l->w->now_ms + sim_between(l->w, 0, 3000);
-    school->turns[l->config.tag - FIRST_TAG] = (struct group_turn){0};
+    school->locks[l->config.tag - FIRST_TAG] = (struct group_lock){0};
 }
 
 static const struct lone_scenario scenario = {answered, happened, restored, crashed};
@@ -455,7 +455,7 @@ void groups_run(struct sim_world *w, uint64_t steps)
     FLY_CHECK(school != NULL);
     school->w = w;
     school->is_calm = w->seed % 4 == 0;
-    school->tickets = UINT64_C(1) << 32; /* above those of lone_post */
+    school->cookies = UINT64_C(1) << 32; /* above those of lone_post */
     for (uint32_t i = 0; i < SLICES; i++) {
         lone_open(&school->slices[i], w, &scenario, EACH);
         school->slices[i].config.tag = FIRST_TAG + i;

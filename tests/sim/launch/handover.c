@@ -9,7 +9,7 @@ enum { STEP_MAX_MS = 3000, HEALING_STEP_MS = 600000, HEALING_STEPS_MAX = 1000, S
 
 /* A recent launch with a predecessor. */
 struct sent {
-    uint64_t ticket;
+    uint64_t cookie;
     uint64_t vm; /* that an answer has named; 0: none yet */
 };
 
@@ -51,8 +51,8 @@ static void succeed(struct lab *lab, struct owner_call call, uint64_t predecesso
     call.terms.predecessor = predecessor;
     for (int left = sim_chance(lab->slice.w, 400) ? 2 : 1; left > 0; left--) {
         call.commit = sim_chance(lab->slice.w, 700);
-        const uint64_t ticket = lone_launch(&lab->slice, call);
-        lab->sent[ticket % SENT_MAX] = (struct sent){.ticket = ticket};
+        const uint64_t cookie = lone_launch(&lab->slice, call);
+        lab->sent[cookie % SENT_MAX] = (struct sent){.cookie = cookie};
     }
 }
 
@@ -78,7 +78,7 @@ static void act_on(struct lone *l, const struct tenant *t)
              (struct owner_call){.kind = OWNER_EXTEND,
                                  .ttl_s = 60,
                                  .keeps_later = true,
-                                 .addition = l->tickets + 1});
+                                 .addition = l->cookies + 1});
     }
     if (sim_chance(w, 10)) {
         post(l, t, (struct owner_call){.kind = OWNER_DESTROY});
@@ -121,9 +121,9 @@ static void act(struct lab *lab, uint32_t machine)
 
 static void answered(struct lone *l, const struct owner_answer *a)
 {
-    struct sent *sent = &lab_of(l)->sent[a->ticket % SENT_MAX];
+    struct sent *sent = &lab_of(l)->sent[a->cookie % SENT_MAX];
 
-    if (sent->ticket != a->ticket) {
+    if (sent->cookie != a->cookie) {
         return;
     }
     if (a->code == OWNER_REFUSED && a->status == FLY_ABORTED) {

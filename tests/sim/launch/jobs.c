@@ -19,7 +19,7 @@ enum {
     AGAIN_MS = 3000,
     IDLE_MS = 600000,
     LEASE_MS = 2000,
-    TICKET_BITS = 40
+    COOKIE_BITS = 40
 };
 
 void jobs_begin(struct sim_world *w)
@@ -75,7 +75,7 @@ static void want(struct sim_world *w, struct sim_jobber *j)
 {
     struct work_command *c = &j->call.command;
 
-    j->call = (struct desk_call){.ticket = 1, .wait_ms = sim_between(w, 0, AGAIN_MS)};
+    j->call = (struct desk_call){.cookie = 1, .wait_ms = sim_between(w, 0, AGAIN_MS)};
     (void)snprintf(c->queue, sizeof c->queue, "q%u", (unsigned)sim_below(w, QUEUES));
     if (j->number != 0) {
         want_end(w, j, c);
@@ -112,15 +112,15 @@ static void send(struct sim_world *w, uint32_t who)
                             : sim_chance(w, w->faults.call_twice) ? 2
                                                                   : 1;
 
-    j->call.ticket = (uint64_t)(who + 1) << TICKET_BITS | ++j->tries;
+    j->call.cookie = (uint64_t)(who + 1) << COOKIE_BITS | ++j->tries;
     j->again_ms = w->now_ms + AGAIN_MS + j->call.wait_ms;
     for (unsigned i = 0; i < copies; i++) {
         struct sim_message *m = calloc(1, sizeof *m);
         FLY_CHECK(m != NULL);
         m->job = j->call;
         m->data = j->data;
-        /* a copy is another call to the desk: a network doubles frames, not tickets */
-        m->job.ticket += (uint64_t)i << (TICKET_BITS + 8);
+        /* a copy is another call to the desk: a network doubles frames, not cookies */
+        m->job.cookie += (uint64_t)i << (COOKIE_BITS + 8);
         const int64_t late_ms = sim_chance(w, w->faults.slow) ? sim_between(w, 10, 4000) : 3;
         sim_at(w, w->now_ms + sim_between(w, 0, late_ms), SIM_JOB_CALL, j->slice, 0, 0, m);
     }
@@ -135,12 +135,12 @@ static void arrive(struct sim_world *w, struct sim_slice *s, const struct sim_me
         return;
     }
     for (unsigned i = 0; i < SIM_JOB_CALLS && place == NULL; i++) {
-        place = s->job_calls[i].ticket == 0 ? &s->job_calls[i] : NULL;
+        place = s->job_calls[i].cookie == 0 ? &s->job_calls[i] : NULL;
     }
     if (place == NULL) {
         return;
     }
-    *place = (struct sim_job_call){.ticket = m->job.ticket, .call = m->job, .data = m->data};
+    *place = (struct sim_job_call){.cookie = m->job.cookie, .call = m->job, .data = m->data};
     struct desk_call call = m->job;
     call.command.data = (struct fly_bytes){(const uint8_t *)&m->data, sizeof m->data};
     if (call.command.type == WORK_EXTEND || call.command.type == WORK_LEASE) {
@@ -210,9 +210,9 @@ static void judge(struct sim_world *w, struct sim_slice *s, const struct desk_an
     struct sim_job_call *c = NULL;
 
     for (unsigned i = 0; i < SIM_JOB_CALLS && c == NULL; i++) {
-        c = s->job_calls[i].ticket == a->ticket ? &s->job_calls[i] : NULL;
+        c = s->job_calls[i].cookie == a->cookie ? &s->job_calls[i] : NULL;
     }
-    if (c == NULL || a->ticket == 0) {
+    if (c == NULL || a->cookie == 0) {
         sim_fail(w, "J5: s%u: a desk answers what nobody asked, or twice", s->index);
     }
     const struct oracle_job *job = oracle_work_find(s->jobs, a->number);
@@ -225,7 +225,7 @@ static void judge(struct sim_world *w, struct sim_slice *s, const struct desk_an
     } else if (c->call.command.type != WORK_LEASE && !c->call.waits_end) {
         judge_end(w, s, c, a);
     }
-    c->ticket = 0;
+    c->cookie = 0;
 }
 
 void jobs_drain(struct sim_world *w, struct sim_slice *s)
@@ -237,7 +237,7 @@ void jobs_drain(struct sim_world *w, struct sim_slice *s)
     }
     while (desk_next_answer(owner_desk(s->owner), &a)) {
         sim_trace(w, "s%u: desk says %d of job %llu to %llx", s->index, (int)a.code,
-                  (unsigned long long)a.number, (unsigned long long)a.ticket);
+                  (unsigned long long)a.number, (unsigned long long)a.cookie);
         judge(w, s, &a);
         if (!sim_chance(w, w->faults.answer_lost)) {
             struct sim_message *m = calloc(1, sizeof *m);
@@ -267,17 +267,17 @@ bool jobs_settled(const struct sim_slice *s)
 
 static void hear(struct sim_world *w, const struct desk_answer *a)
 {
-    const uint64_t who = (a->ticket >> TICKET_BITS & 0xff) - 1;
+    const uint64_t who = (a->cookie >> COOKIE_BITS & 0xff) - 1;
     struct sim_jobber *j = &w->jobbers[who];
     const enum work_command_type type = j->call.command.type;
 
-    if (j->call.ticket == 0 || (a->ticket & ((UINT64_C(1) << TICKET_BITS) - 1)) != j->tries) {
+    if (j->call.cookie == 0 || (a->cookie & ((UINT64_C(1) << COOKIE_BITS) - 1)) != j->tries) {
         return; /* to an earlier try: a lease that nobody uses */
     }
     if (a->code == WORK_REFUSED || a->code == WORK_STALE) {
         return; /* again, later */
     }
-    j->call.ticket = 0;
+    j->call.cookie = 0;
     if (type == WORK_LEASE && a->code == WORK_OK) {
         j->number = a->number;
         j->lease = a->lease;
@@ -307,10 +307,10 @@ void jobs_event(struct sim_world *w, struct sim_event *e)
         return;
     }
     struct sim_jobber *j = &w->jobbers[e->who];
-    if (j->call.ticket == 0 && j->number != 0 && !w->healing && sim_chance(w, 100)) {
+    if (j->call.cookie == 0 && j->number != 0 && !w->healing && sim_chance(w, 100)) {
         j->number = 0; /* it dies, and nobody hears of it */
     }
-    if (j->call.ticket == 0) {
+    if (j->call.cookie == 0) {
         want(w, j);
         send(w, e->who);
     } else if (w->now_ms >= j->again_ms) {

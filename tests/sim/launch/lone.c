@@ -23,12 +23,12 @@ uint64_t lone_post(struct lone *l, struct owner_call call, struct care_step step
 {
     const unsigned faults = l->w->healing ? 0 : 40;
 
-    call.ticket = ++l->tickets;
+    call.cookie = ++l->cookies;
     for (int copies = sim_chance(l->w, faults) ? 0 : 1 + sim_chance(l->w, faults);
          copies > 0 && l->mail_count < LONE_MAIL_MAX; copies--) {
         l->mail[l->mail_count++] = (struct letter){l->w->now_ms + lone_delay(l), call, step};
     }
-    return call.ticket;
+    return call.cookie;
 }
 
 void lone_add_machines(struct lone *l, uint32_t clean_s)
@@ -54,16 +54,16 @@ uint64_t lone_launch(struct lone *l, struct owner_call call)
 {
     char text[24];
 
-    (void)snprintf(text, sizeof text, "%llu", (unsigned long long)l->tickets);
+    (void)snprintf(text, sizeof text, "%llu", (unsigned long long)l->cookies);
     FLY_CHECK(key_from_text(text, &call.key));
     if (call.subject[0] == '\0') {
         (void)fly_copy_string(call.subject, sizeof call.subject, "ana");
     }
     (void)fly_copy_string(call.region, sizeof call.region, "FRA");
     call.kind = OWNER_OPEN;
-    call.ticket = lone_post(l, call, (struct care_step){.action = 0});
-    l->hold = call.commit ? l->hold : call;
-    return call.ticket;
+    call.cookie = lone_post(l, call, (struct care_step){.action = 0});
+    l->earmark = call.commit ? l->earmark : call;
+    return call.cookie;
 }
 
 static void drain(struct lone *l)
@@ -71,10 +71,10 @@ static void drain(struct lone *l)
     struct owner_answer a;
 
     while (owner_next_answer(l->owner, &a)) {
-        if (a.code == OWNER_HELD && a.ticket == l->hold.ticket) {
-            l->hold.kind = OWNER_COMMIT;
-            l->hold.hold = a.hold;
-            (void)lone_post(l, l->hold, (struct care_step){.action = 0});
+        if (a.code == OWNER_EARMARKED && a.cookie == l->earmark.cookie) {
+            l->earmark.kind = OWNER_COMMIT;
+            l->earmark.earmark = a.earmark;
+            (void)lone_post(l, l->earmark, (struct care_step){.action = 0});
         }
         l->scenario->answered(l, &a);
     }
@@ -196,7 +196,7 @@ void lone_open(struct lone *l, struct sim_world *w, const struct lone_scenario *
                                       .tag = TAG,
                                       .root_tag = TAG,
                                       .flights_max = 64,
-                                      .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                      .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                       .events_max = 16,
                                       .events_bytes_max = 16384};
     l->follower = slice_state_init(calloc(1, slice_state_size(&l->config.slice)), &l->config.slice);

@@ -37,7 +37,7 @@ struct lone {
     int64_t start_ms;
     int64_t skew_ms;
     uint64_t term;
-    uint64_t tickets;
+    uint64_t cookies;
     struct slice_state *follower;
     struct slice_effects effects;
     struct sim_entry log[LONE_LOG_MAX];
@@ -47,7 +47,7 @@ struct lone {
     uint32_t snapshot_index;
     struct letter mail[LONE_MAIL_MAX];
     uint32_t mail_count;
-    struct owner_call hold; /* the last launch that waits for its commit */
+    struct owner_call earmark; /* the last launch that waits for its commit */
 };
 
 /* `l` is zeroed. This seeds the world's chance too. */
@@ -57,9 +57,9 @@ void lone_close(struct lone *l);
 /* On the leader's clocks. */
 struct owner_now lone_now(const struct lone *l);
 int64_t lone_delay(struct lone *l);
-/* Returns the call's ticket. */
+/* Returns the call's cookie. */
 uint64_t lone_post(struct lone *l, struct owner_call call, struct care_step step);
-/* Posts an OPEN of "ana" with a fresh key, and later commits its hold unless the call does. */
+/* Posts an OPEN of "ana" with a fresh key, and later commits its earmark unless the call does. */
 uint64_t lone_launch(struct lone *l, struct owner_call call);
 /* Adds the machines m0, m1 and so on, with 4 cores and 3 GPUs, unless the follower has them. */
 void lone_add_machines(struct lone *l, uint32_t clean_s);

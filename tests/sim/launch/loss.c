@@ -279,7 +279,7 @@ static void heal(struct loss_world *x)
             write_disk(n);
         }
     }
-    x->w->now_ms += SLICE_HOLD_LIFE_MS;
+    x->w->now_ms += SLICE_EARMARK_LIFE_MS;
     for (struct loss_node *n = x->nodes; n < end; n++) {
         if (n->is_down) {
             continue;

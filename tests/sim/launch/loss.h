@@ -51,7 +51,7 @@ struct loss_world {
     uint32_t founders; /* the peers that know each other from the start */
     struct loss_message messages[LOSS_MESSAGES_MAX];
     uint32_t message_count;
-    uint64_t next_ticket;
+    uint64_t next_cookie;
     bool raced[LOSS_KEYS]; /* a launch of a lost home has committed after the loss */
 };
 

@@ -38,7 +38,7 @@ void loss_make_owner(struct loss_world *x, struct loss_node *n)
                                         .tag = n->tag,
                                         .root_tag = x->nodes[0].tag,
                                         .flights_max = 64,
-                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                         .events_max = 4,
                                         .events_bytes_max = 2048,
                                         .boot = n->tag};
@@ -88,9 +88,9 @@ static void advance(struct loss_world *x, struct loss_node *n)
     while (launch_next_call(&n->launch, &out)) {
         if (successor_is_lost(&n->successor, out.to)) { /* as the router answers */
             const struct owner_answer lost = {
-                .ticket = out.call.ticket,
+                .cookie = out.call.cookie,
                 .kind = out.call.kind,
-                .code = out.call.kind == OWNER_HOLD ? OWNER_ELSEWHERE : OWNER_KEY_EXPIRED};
+                .code = out.call.kind == OWNER_EARMARK ? OWNER_ELSEWHERE : OWNER_KEY_EXPIRED};
             launch_receive(&n->launch, &lost, x->w->now_ms);
             continue;
         }
@@ -130,8 +130,8 @@ void loss_launch(struct loss_world *x, struct loss_node *n, uint32_t key)
         .deadline_ms = x->w->now_ms + 3000};
     FLY_CHECK(key_from_text(text, &spec.key));
     n->key = key;
-    x->next_ticket += LAUNCH_TRIES_MAX + 8;
-    launch_init(&n->launch, &spec, x->next_ticket, fly_rng_next(&x->w->rng), x->w->now_ms);
+    x->next_cookie += LAUNCH_TRIES_MAX + 8;
+    launch_init(&n->launch, &spec, x->next_cookie, fly_rng_next(&x->w->rng), x->w->now_ms);
     advance(x, n);
 }
 

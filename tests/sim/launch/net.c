@@ -34,7 +34,7 @@ static struct sim_message *call_message(const struct sim_world *w, const struct 
     m->edge_life = e->life;
     m->slice = slice;
     m->life = w->slices[slice].life;
-    m->ticket = call->ticket;
+    m->cookie = call->cookie;
     m->call = *call;
     return m;
 }
@@ -47,7 +47,7 @@ static void tell_edge(struct sim_world *w, enum sim_kind kind, const struct sim_
     m->edge = about->edge;
     m->edge_life = about->edge_life;
     m->slice = about->slice;
-    m->ticket = about->ticket;
+    m->cookie = about->cookie;
     sim_at(w, w->now_ms + in_ms, kind, m->edge, m->slice, 0, m);
 }
 
@@ -66,8 +66,8 @@ void net_send_call(struct sim_world *w, struct sim_edge *e, uint32_t slice,
 
     if (cut || sim_chance(w, w->faults.call_lost)) {
         cover_hit(COVER_CALL_LOST);
-        sim_trace(w, "e%u: call %d ticket %llu to s%u is lost", e->index, (int)call->kind,
-                  (unsigned long long)call->ticket, slice);
+        sim_trace(w, "e%u: call %d cookie %llu to s%u is lost", e->index, (int)call->kind,
+                  (unsigned long long)call->cookie, slice);
         if (sim_chance(w, 300)) {
             tell_edge(w, SIM_NOT_SENT, m, sim_between(w, 0, 3));
         } else {
@@ -95,10 +95,10 @@ static struct sim_message *answer_message(uint32_t slice, const struct sim_pendi
     m->edge = p->edge;
     m->edge_life = p->edge_life;
     m->slice = slice;
-    m->ticket = p->edge_ticket;
+    m->cookie = p->edge_cookie;
     m->answer = *answer;
     m->answer.others = NULL; /* the checker looks for them in the log */
-    m->answer.ticket = p->edge_ticket;
+    m->answer.cookie = p->edge_cookie;
     return m;
 }
 

@@ -38,7 +38,7 @@ enum {
     SIM_TRACE_LINES = 40,
     SIM_TRACE_SIZE = 200,
     SIM_PENDING_MAX = 4096,
-    SIM_HOLDS_MAX = 512,
+    SIM_EARMARKS_MAX = 512,
     SIM_JOBBERS = 8,
     SIM_JOB_CALLS = 64, /* of them at one desk */
 };
@@ -81,7 +81,7 @@ struct sim_message {
     uint32_t slice;     /* index */
     bool is_append;     /* in a mailbox: the oldest append is over */
     uint64_t life;      /* of the owner's process: of an append, or when a call was sent */
-    uint64_t ticket;
+    uint64_t cookie;
     struct owner_call call;
     struct owner_answer answer;
     struct desk_call job;
@@ -199,23 +199,23 @@ struct sim_key {
     bool settled;               /* nobody needs to ask about it again */
 };
 
-/* A hold that an owner gave out, as its answers tell. */
-struct sim_hold {
-    struct hold_id id;
+/* An earmark that an owner gave out, as its answers tell. */
+struct sim_earmark {
+    struct earmark_id id;
     uint32_t cores;
     uint64_t memory_bytes;
     int64_t until_ms; /* boot clock of the slice */
     bool whole;
     bool touched;   /* a Commit or Close for it arrived */
-    bool elsewhere; /* by HOLD, not by OPEN */
+    bool elsewhere; /* by EARMARK, not by OPEN */
 };
 
 /* A call inside an owner. */
 struct sim_pending {
-    uint64_t ticket; /* ours */
+    uint64_t cookie; /* ours */
     uint32_t edge;
     uint64_t edge_life;
-    uint64_t edge_ticket;
+    uint64_t edge_cookie;
     struct owner_call call;
     int64_t came_ms; /* virtual time */
     bool waited;     /* was not answered in the turn in which it came */
@@ -225,7 +225,7 @@ struct sim_pending {
 
 /* A call inside a desk: what was asked, in order to judge the answer. */
 struct sim_job_call {
-    uint64_t ticket; /* 0: none */
+    uint64_t cookie; /* 0: none */
     struct desk_call call;
     uint64_t data;
 };
@@ -234,7 +234,7 @@ struct sim_job_call {
 struct sim_jobber {
     uint32_t slice;
     uint64_t tries;
-    struct desk_call call; /* ticket 0: none is under way */
+    struct desk_call call; /* cookie 0: none is under way */
     uint64_t data;
     int64_t again_ms;
     uint64_t number; /* that he works on; 0: none */
@@ -309,11 +309,11 @@ struct sim_slice {
     uint64_t view_past_first;
     struct sim_pending *pending;
     uint32_t pending_count;
-    uint64_t next_ticket;
-    struct sim_hold *holds;
-    uint32_t hold_count;
+    uint64_t next_cookie;
+    struct sim_earmark *earmarks;
+    uint32_t earmark_count;
     int64_t ticked_ms; /* boot clock of the last owner_tick */
-    uint64_t holds_expired;
+    uint64_t earmarks_expired;
 
     /* checker: the committed log, folded by the oracle */
     struct oracle *oracle;
@@ -337,23 +337,23 @@ struct sim_launch {
     uint32_t client;
     uint64_t client_try;
     uint32_t call; /* index into calls */
-    uint64_t first_ticket;
+    uint64_t first_cookie;
     uint32_t no_room[SIM_REGIONS_MAX]; /* a bit for each slice that said so */
-    uint64_t opens;       /* a bit for each Open whose fate the edge has not heard, by its ticket */
-    bool bound;           /* a Bind was sent: a late Open may find the key taken */
-    uint32_t early_holds; /* Holds that were sent before the home was asked for room */
-    bool home_asked;      /* for room */
-    bool closed;          /* a Close was sent on the path */
+    uint64_t opens; /* a bit for each Open whose fate the edge has not heard, by its cookie */
+    bool bound;     /* a Bind was sent: a late Open may find the key taken */
+    uint32_t early_earmarks; /* Earmarks that were sent before the home was asked for room */
+    bool home_asked;         /* for room */
+    bool closed;             /* a Close was sent on the path */
     struct launch launch;
 };
 
-#define SIM_LOCAL_TICKET UINT64_MAX /* of a call that the slice's own node makes */
+#define SIM_LOCAL_COOKIE UINT64_MAX /* of a call that the slice's own node makes */
 
 enum sim_raw_kind { SIM_RAW_DESTROY = 1, SIM_RAW_OPEN, SIM_RAW_COMMIT, SIM_RAW_OTHER };
 
 struct sim_raw {
     enum sim_raw_kind kind; /* 0: free */
-    uint64_t ticket;
+    uint64_t cookie;
     uint32_t slice;
     uint32_t tries;
     uint32_t vm; /* index; DESTROY */
@@ -368,7 +368,7 @@ struct sim_edge {
     bool paused;
     uint64_t life;
     int64_t boot_base_ms;
-    uint64_t next_ticket;
+    uint64_t next_cookie;
     int64_t tick_at_ms;
     struct sim_launch launches[SIM_LAUNCHES_MAX];
     struct sim_raw raws[SIM_RAWS_MAX];
@@ -561,8 +561,8 @@ void edge_event(struct sim_world *w, struct sim_edge *e, struct sim_event *event
 void edge_crash(struct sim_world *w, struct sim_edge *e);
 void edge_resume(struct sim_world *w, struct sim_edge *e);
 bool edge_raw(struct sim_world *w, struct sim_edge *e, const struct sim_raw *raw);
-/* Somebody there still waits for the answer to this ticket. */
-bool edge_waits_for(const struct sim_edge *e, uint64_t ticket);
+/* Somebody there still waits for the answer to this cookie. */
+bool edge_waits_for(const struct sim_edge *e, uint64_t cookie);
 bool edge_idle(const struct sim_edge *e);
 
 /* client.c */

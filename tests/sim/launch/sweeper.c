@@ -105,9 +105,9 @@ void sweeper_event(struct sim_world *w, struct sim_slice *s, const struct sim_ev
     if (e->kind == SIM_ANSWER) {
         sweep_receive(&s->sweep, &m->answer, now_ms);
     } else if (e->kind == SIM_NOT_SENT) {
-        sweep_not_sent(&s->sweep, m->ticket, now_ms);
+        sweep_not_sent(&s->sweep, m->cookie, now_ms);
     } else {
-        sweep_lost(&s->sweep, m->ticket, now_ms);
+        sweep_lost(&s->sweep, m->cookie, now_ms);
     }
     pump(w, s, &before);
 }

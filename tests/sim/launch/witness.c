@@ -88,7 +88,7 @@ static void be_silent(struct sim_world *w, struct sim_slice *s)
     sim_trace(w, "s%u: quarantined: %s", s->index, text);
     cover_hit(s->silenced ? COVER_QUARANTINED : COVER_QUARANTINED_LATE);
     s->silenced = true;
-    s->hold_count = 0;
+    s->earmark_count = 0;
     owner_quarantine(s->owner, FLY_FAILED_PRECONDITION, text);
     authority_drain(w, s);
     sim_at(w, w->now_ms + sim_between(w, 200, w->healing || sim_chance(w, 500) ? 2000 : 20000),
@@ -215,7 +215,7 @@ static void hear(struct sim_world *w, struct sim_slice *s, const struct sim_even
 static void accept(struct sim_world *w, struct sim_slice *s)
 {
     struct standing_loss loss;
-    struct owner_call call = {.kind = OWNER_LOSS, .ticket = SIM_LOCAL_TICKET};
+    struct owner_call call = {.kind = OWNER_LOSS, .cookie = SIM_LOCAL_COOKIE};
 
     if (!standing_loss(&s->standing, &loss)) {
         return;

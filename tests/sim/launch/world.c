@@ -10,7 +10,7 @@
 enum {
     FAULT_EVERY_MS = 250,
     SWEEP_ROUNDS = 3,          /* bound, done, released */
-    REST_MS = 8000,            /* longer than a hold lives and a message is late */
+    REST_MS = 8000,            /* longer than an earmark lives and a message is late */
     HEAL_MAX_MS = 3600 * 1000, /* everything must be settled by then */
     HEAL_STEPS_MAX = 1000000,  /* and in so many */
 };
@@ -31,7 +31,7 @@ static void make_slice(struct sim_world *w, uint32_t index)
         .tag = s->tag,
         .root_tag = w->slices[0].tag,
         .flights_max = (uint32_t)sim_between(w, 16, 40),
-        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
         .events_max = (uint32_t)sim_between(w, 4, 100),
         .events_bytes_max = (uint32_t)sim_between(w, 2048, 16384),
     };
@@ -45,9 +45,9 @@ static void make_slice(struct sim_world *w, uint32_t index)
     s->oracle = oracle_create(&s->config.slice);
     s->jobs = oracle_work_create();
     s->pending = calloc(SIM_PENDING_MAX, sizeof *s->pending);
-    s->holds = calloc(SIM_HOLDS_MAX, sizeof *s->holds);
-    FLY_CHECK(s->pending != NULL && s->holds != NULL);
-    s->turn_at_ms = INT64_MAX;
+    s->earmarks = calloc(SIM_EARMARKS_MAX, sizeof *s->earmarks);
+    FLY_CHECK(s->pending != NULL && s->earmarks != NULL);
+    s->tick_at_ms = INT64_MAX;
     s->life = 1;
     s->boot_base_ms = -sim_between(w, 0, 1000000);
     sim_at(w, sim_between(w, 0, 50), SIM_START, index, 0, s->life, NULL);
@@ -110,7 +110,7 @@ static void make(struct sim_world *w)
         w->edges[i] = (struct sim_edge){.index = i,
                                         .life = 1,
                                         .boot_base_ms = -sim_between(w, 0, 1000000),
-                                        .next_ticket = 1,
+                                        .next_cookie = 1,
                                         .tick_at_ms = INT64_MAX};
     }
     for (uint32_t i = 0; i < w->slice_count; i++) {
@@ -138,7 +138,7 @@ static void slice_event(struct sim_world *w, struct sim_event *e)
     if (e->kind == SIM_CALL) {
         const struct sim_message *m = e->message;
         const struct sim_edge *from = &w->edges[m->edge];
-        if (from->life != m->edge_life || !edge_waits_for(from, m->ticket)) {
+        if (from->life != m->edge_life || !edge_waits_for(from, m->cookie)) {
             cover_hit(COVER_CALL_LATE);
         }
         if (m->life != s->life) {
@@ -160,8 +160,8 @@ static void slice_event(struct sim_world *w, struct sim_event *e)
         authority_start(w, s);
     } else if (e->kind == SIM_CRASH && !w->healing) {
         authority_crash(w, s);
-    } else if (e->kind == SIM_TURN) {
-        authority_turn(w, s);
+    } else if (e->kind == SIM_TICK) {
+        authority_tick(w, s);
     } else if (e->kind == SIM_RESUME_SLICE) {
         authority_resume(w, s);
     } else if (e->kind == SIM_APPEND && !s->stopped) {
@@ -184,7 +184,7 @@ static void dispatch(struct sim_world *w, struct sim_event *e)
     switch (e->kind) {
     case SIM_CALL:
     case SIM_APPEND:
-    case SIM_TURN:
+    case SIM_TICK:
     case SIM_START:
     case SIM_CRASH:
     case SIM_RESUME_SLICE:
@@ -322,13 +322,13 @@ static bool all_settled(const struct sim_world *w)
     return true;
 }
 
-/* Longer than a hold lives and a message is late, and one turn each behind it. */
+/* Longer than an earmark lives and a message is late, and one tick each behind it. */
 static void rest(struct sim_world *w)
 {
     int64_t rest_ms = w->now_ms + REST_MS;
 
     for (uint32_t i = 0; i < w->slice_count; i++) {
-        sim_at(w, rest_ms, SIM_TURN, i, 0, w->slices[i].life, NULL);
+        sim_at(w, rest_ms, SIM_TICK, i, 0, w->slices[i].life, NULL);
     }
     while (w->now_ms < rest_ms && step(w)) {
     }
@@ -407,7 +407,7 @@ void world_free(struct sim_world *w)
         }
         free(s->mail);
         free(s->pending);
-        free(s->holds);
+        free(s->earmarks);
         free(s->events);
         free(s->owner);
         oracle_destroy(s->oracle);

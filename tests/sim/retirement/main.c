@@ -105,7 +105,7 @@ static void take_over(struct peer *p)
         .tag = TAG,
         .root_tag = OTHER_TAG,
         .flights_max = 16,
-        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
         .events_max = 4,
         .events_bytes_max = 2048,
         .boot = ++world.term,
@@ -146,7 +146,7 @@ static void read_peer(struct peer *p)
     p->has_read_peers = true;
 }
 
-/* As node/loop/node_retired.c and node/slice/claims.c do it. */
+/* As node/loop/node_retired.c and node/slice/bids.c do it. */
 static void review(struct peer *p)
 {
     const int copies = world.peers[0].knows + world.peers[1].knows + world.peers[2].knows;
@@ -218,7 +218,7 @@ static void launch(struct promise *p)
     const struct owner_answer opened = call(&c);
     p->vm = opened.code == OWNER_VM ? opened.vm_id : 0;
     c.kind = OWNER_BIND;
-    c.hold = (struct hold_id){.slice = OTHER_TAG, .term = 1, .boot = 1, .counter = 1};
+    c.earmark = (struct earmark_id){.slice = OTHER_TAG, .term = 1, .boot = 1, .counter = 1};
     if (opened.code == OWNER_ELSEWHERE && call(&c).code == OWNER_BOUND) {
         c.kind = OWNER_DONE;
         c.vm = p->vm = vmid_make(OTHER_TAG, 1);

@@ -1,4 +1,4 @@
-# Rows, claims, cordons and the cluster's file in one simulated cluster: a few seeds, many, and the mutants.
+# Rows, bids, cordons and the cluster's file in one simulated cluster: a few seeds, many, and the mutants.
 
 file(GLOB simrows_sources CONFIGURE_DEPENDS *.c)
 add_executable(sim_rows ${simrows_sources})

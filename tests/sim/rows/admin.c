@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/ledger/core/cordons.h"
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "proto/base/check.h"
 #include "tests/sim/rows/world.h"
 
@@ -189,9 +189,8 @@ static void cordon(uint32_t slice, uint32_t slot)
            sizeof m->order.address);
     m->order.binds_address = !is_address_shared(name, m->order.address);
     trace("cordon of %s %s in slice %u", name, m->order.address, slice + 1);
-    m->order.is_of_claim =
-        claims_mark(m->exchange.ledger, slice + 1, slice_machine_at(slice_truth(slice), slot),
-                    l->rounds.claiming);
+    m->order.is_of_bid = bids_mark(m->exchange.ledger, slice + 1,
+                                   slice_machine_at(slice_truth(slice), slot), l->rounds.bidding);
     FLY_CHECK(cordons_begin(m->exchange.ledger, slice + 1,
                             assign_locate(m->exchange.ledger, slice_truth(slice), slot),
                             (struct cordon_note){"ada", "fan"}, peer_now(l->peer).wall_ms));
@@ -205,7 +204,7 @@ void admin_cordon(void)
     cordon(slice, below(4));
 }
 
-void admin_cordon_second_claim(void)
+void admin_cordon_second_bid(void)
 {
     for (uint32_t slice = 0; slice < world.count; slice++) {
         const struct slice_state *s = slice_truth(slice);
@@ -248,7 +247,7 @@ void admin_uncordon(uint32_t slice, uint32_t slot)
     struct ledger *ledger = l->peer->m.exchange.ledger;
     const struct ledger_machine machine = ledger_locate(ledger, slice + 1, name);
     if (cordons_hold(ledger, slice + 1, machine) &&
-        (ledger_flags(ledger, slice + 1, name) & LEDGER_CLAIMED) == 0) {
+        (ledger_flags(ledger, slice + 1, name) & LEDGER_BID) == 0) {
         trace("uncordon of %s %s in slice %u", name, machine.address, slice + 1);
         release_promises(name, machine.address[0] != '\0'
                                    ? machine.address
@@ -263,7 +262,7 @@ void admin_log_overruled_cordon(uint32_t slice, uint32_t slot)
     struct lead *l = find_leader(slice);
     struct owner_call call = {.kind = OWNER_MACHINE,
                               .machine_change = OWNER_MACHINE_CORDON,
-                              .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET})};
+                              .cookie = cookie_encode((struct cookie){.kind = COOKIE_QUIET})};
 
     if (l != NULL && name[0] != '\0' &&
         cordons_ended_by(l->peer->m.exchange.ledger, slice + 1, name, 0)[0] != '\0') {
@@ -310,13 +309,13 @@ void admin_turn(struct peer *p)
     }
     peer_list_peers(p, &peers);
     const struct ledger_copies copies = ledger_exchange_copies(&p->m.exchange, peers.count);
-    const enum claims_rival rival =
-        order->is_of_claim
-            ? claims_find_rival(p->m.exchange.ledger, p->m.catalog, order->slice + 1, order->name)
-            : CLAIMS_NO_RIVAL;
+    const enum bids_rival rival =
+        order->is_of_bid
+            ? bids_find_rival(p->m.exchange.ledger, p->m.catalog, order->slice + 1, order->name)
+            : BIDS_NO_RIVAL;
     const bool is_safe = copies.here && (copies.majority || !order->needs_majority) &&
-                         rival != CLAIMS_RIVAL_MAY_BE_OPEN;
-    const bool is_complete = copies.living_peers && rival == CLAIMS_NO_RIVAL;
+                         rival != BIDS_RIVAL_MAY_BE_OPEN;
+    const bool is_complete = copies.living_peers && rival == BIDS_NO_RIVAL;
     if (world.now_ms - order->began_ms < (!is_safe ? SAVE_MS : is_complete ? 0 : COPIES_MS)) {
         return;
     }
@@ -326,7 +325,7 @@ void admin_turn(struct peer *p)
     if (order->state == ORDER_LOGGING) {
         struct owner_call call = {.kind = OWNER_MACHINE,
                                   .machine_change = OWNER_MACHINE_CORDON,
-                                  .ticket = TICKET_OF_ORDER};
+                                  .cookie = COOKIE_OF_ORDER};
         memcpy(call.name, order->name, sizeof call.name);
         owner_call(l->owner, &call, peer_now(p));
     }
@@ -343,7 +342,7 @@ void admin_answer(struct peer *p, const struct owner_answer *answer)
         world.promises.addresses[pool_place(order->address)] |=
             order->binds_address && !is_address_shared(order->name, order->address);
         cover.cordons++;
-        cover.claims += order->is_of_claim;
+        cover.bids += order->is_of_bid;
         check_cordon_copies(order);
         check_open_machines();
     }

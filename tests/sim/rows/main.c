@@ -281,9 +281,9 @@ static void end_world(void)
     }
 }
 
-/* Random faults rarely make two slices claim one machine. Here, a peer opens while the first file
+/* Random faults rarely make two slices bid for one machine. Here, a peer opens while the first file
  * arrives, so that the peers disagree about the rows, and its log is slow. */
-static void race_claims(uint64_t seed)
+static void race_bids(uint64_t seed)
 {
     begin_world(seed);
     join();
@@ -301,7 +301,7 @@ static void race_claims(uint64_t seed)
         if (l != NULL && l->batch.size > 0 && i < RACE_MS / STEP_MS / 3) {
             l->commit_ms = world.now_ms + 2 * STEP_MS;
         }
-        admin_cordon_second_claim();
+        admin_cordon_second_bid();
     }
     end_world();
 }
@@ -339,7 +339,7 @@ static void check_cover(uint64_t seeds)
         {"takeovers", cover.takeovers},        {"retirements", cover.retirements},
         {"launches", cover.launches},          {"reports of renamed rows", cover.renamed_rows},
         {"of taken names", cover.taken_names}, {"of twins", cover.twins},
-        {"cordons of claims", cover.claims}};
+        {"cordons of bids", cover.bids}};
 
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         (void)printf("%llu %s\n", (unsigned long long)all[i].count, all[i].name);
@@ -367,7 +367,7 @@ int main(int argc, char **argv)
     }
     fly_log_setup(FLY_LOG_ERROR, false);
     for (uint64_t seed = first; seed < first + count; seed++) {
-        race_claims(seed);
+        race_bids(seed);
         run(seed);
     }
     check_cover(count);

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/slice/ticket.h"
+#include "node/slice/cookie.h"
 #include "proto/base/check.h"
 #include "tests/sim/rows/world.h"
 
@@ -19,7 +19,7 @@ static struct owner *create_owner(uint32_t slice, uint32_t events_max, bool stan
                                         .tag = slice + 1,
                                         .root_tag = slice + 1,
                                         .flights_max = 64,
-                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                         .events_max = events_max,
                                         .events_bytes_max = events_max * 256,
                                         .boot = fly_rng_next(&world.rng) | 1,
@@ -139,10 +139,10 @@ static void take_answers(struct lead *l)
     struct owner_answer answer;
 
     while (owner_next_answer(l->owner, &answer)) {
-        const enum ticket_kind kind = ticket_decode(answer.ticket).kind;
-        if (kind == TICKET_LISTED || kind == TICKET_MACHINE) {
+        const enum cookie_kind kind = cookie_decode(answer.cookie).kind;
+        if (kind == COOKIE_LISTED || kind == COOKIE_MACHINE) {
             reconcile_answer(&l->reconcile, &answer);
-        } else if (answer.ticket == TICKET_OF_ORDER) {
+        } else if (answer.cookie == COOKIE_OF_ORDER) {
             admin_answer(l->peer, &answer);
         } else {
             cover.launches += answer.code == OWNER_VM;
@@ -218,7 +218,7 @@ void lead_turn(struct lead *l)
     }
     l->rounds.runs =
         working_owner(l) != NULL && (l->slice == l->peer->index || file_get(l->peer).version != 0);
-    rounds_turn(&l->rounds, now);
+    rounds_tick(&l->rounds, now);
     if (l->leads && l->batch.size == 0) {
         l->batch.size = owner_next_batch(l->owner, now, batch, sizeof batch);
         if (l->batch.size > 0) {

@@ -1,7 +1,7 @@
 /*
  * world - a simulated cluster whose peers run the product's cores for rows and machines.
  *
- * The agreement on the file, the ledger's exchange, the rounds with their claims, the slices'
+ * The agreement on the file, the ledger's exchange, the rounds with their bids, the slices'
  * owners and the catalogs are the product's. This directory supplies disks, links, gossip, the
  * logs' store and the admins. Peer i has the slice i + 1.
  */
@@ -104,7 +104,7 @@ struct order {
     char name[FLY_NAME_SIZE];
     char address[FLY_MACHINE_ADDRESS_SIZE];
     bool needs_majority;
-    bool is_of_claim;
+    bool is_of_bid;
     int64_t began_ms;
 };
 
@@ -182,7 +182,7 @@ struct world {
 /* What the seeds have reached, so that a change cannot make the checks idle unnoticed. */
 struct cover {
     uint64_t versions, cordons, takeovers, retirements, launches, renamed_rows, taken_names, twins;
-    uint64_t claims;
+    uint64_t bids;
 };
 
 extern struct world world;
@@ -236,7 +236,7 @@ void lead_end(struct lead *l);
 void lead_destroy(struct lead *l);
 
 /* admin.c */
-enum { TICKET_OF_ORDER = 1 }; /* a ticket of no kind */
+enum { COOKIE_OF_ORDER = 1 }; /* a cookie of no kind */
 /* The place of a name or an address in the pool; POOL: it is of a peer's own file. */
 uint32_t pool_place(const char *text);
 void admin_write_own_file(struct peer *p);
@@ -246,7 +246,7 @@ void admin_launch(void);
 bool admin_destroy(uint32_t slice);
 void admin_cordon(void);
 /* Cordons the closed copies of the machines that are in two slices at this moment. */
-void admin_cordon_second_claim(void);
+void admin_cordon_second_bid(void);
 void admin_uncordon(uint32_t slice, uint32_t slot);
 /* A cordon reaches the log after another admin has ended it in the ledger. */
 void admin_log_overruled_cordon(uint32_t slice, uint32_t slot);

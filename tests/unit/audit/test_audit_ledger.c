@@ -35,8 +35,8 @@ static enum fly_status tell(struct audit_ledger *l, const struct row *row, struc
                           .cores = row->cores,
                           .memory_bytes = row->memory_bytes};
     struct fly_key key = {{0}};
-    const struct hold_id hold = {0};
-    const struct audit_launch launch = {&key, "me", &hold};
+    const struct earmark_id earmark = {0};
+    const struct audit_launch launch = {&key, "me", &earmark};
 
     key.bytes[15] = row->key;
     (void)fly_copy_string(event.machine, sizeof event.machine, row->machine);

@@ -24,10 +24,10 @@ enum op {
     OP_SLICE,   /* tag */
     OP_MACHINE, /* cores; memory is as many bytes */
     OP_RESIZE,  /* likewise */
-    OP_VM,      /* number, key, cores, hold */
+    OP_VM,      /* number, key, cores, earmark */
     OP_DESTROY, /* number */
     OP_SKIP,    /* an event's number is left out */
-    OP_BOUND,   /* key, hold */
+    OP_BOUND,   /* key, earmark */
     OP_DONE,    /* key, number (of a VM in `tag`) */
     OP_CANCEL,  /* key */
     OP_TELL,    /* text: a line of a history, with % for the VM number `number` of slice `tag` and
@@ -40,7 +40,7 @@ struct step {
     uint64_t number;
     const char *key; /* "a1": minted for A; "b1": for B; else a person's */
     uint32_t cores;
-    uint64_t hold;
+    uint64_t earmark;
     const char *text;
     const char *machine; /* NULL: "m" */
 };
@@ -63,11 +63,11 @@ struct story {
     }
 #define VM(n, k, count, h)                                                                         \
     {                                                                                              \
-        .op = OP_VM, .number = (n), .key = (k), .cores = (count), .hold = (h)                      \
+        .op = OP_VM, .number = (n), .key = (k), .cores = (count), .earmark = (h)                   \
     }
 #define BOUND(k, h)                                                                                \
     {                                                                                              \
-        .op = OP_BOUND, .key = (k), .hold = (h)                                                    \
+        .op = OP_BOUND, .key = (k), .earmark = (h)                                                 \
     }
 #define TELL(k, slice, n, line)                                                                    \
     {                                                                                              \
@@ -94,7 +94,7 @@ static const struct story stories[] = {
           VM(1, "a1", 4, 0),
           SLICE(B),
           {.op = OP_MACHINE, .cores = 2, .machine = "m2"},
-          {.op = OP_VM, .number = 1, .key = "a2", .cores = 2, .hold = 7, .machine = "m2"},
+          {.op = OP_VM, .number = 1, .key = "a2", .cores = 2, .earmark = 7, .machine = "m2"},
           {.op = OP_DESTROY, .number = 1},
           TELL(
               "a2", B, 1,
@@ -121,7 +121,7 @@ static const struct story stories[] = {
     {.what = "elsewhere, and never bound",
      .rule = "unbound",
      .steps = {SLICE(A), MACHINE(4), SLICE(B), MACHINE(4), VM(1, "a1", 1, 7)}},
-    {.what = "elsewhere, and bound to another hold",
+    {.what = "elsewhere, and bound to another earmark",
      .rule = "unbound",
      .steps = {SLICE(A), BOUND("a1", 8), SLICE(B), MACHINE(4), VM(1, "a1", 1, 7)}},
     {.what = "bound, but by who is not its home",
@@ -279,15 +279,15 @@ static enum fly_status go(struct judge *judge, const struct step *step, struct f
 {
     struct audit_ledger *l = &judge->ledger;
     const char *machine = step->machine != NULL ? step->machine : "m";
-    struct hold_id hold = {.slice = l->slice, .term = 1, .boot = 1, .counter = step->hold};
+    struct earmark_id earmark = {.slice = l->slice, .term = 1, .boot = 1, .counter = step->earmark};
     struct event event = {
         .slice = l->slice, .seq = l->seq + 1 + judge->skipped, .cores = step->cores};
-    struct audit_note note = {.hold = hold};
+    struct audit_note note = {.earmark = earmark};
     struct fly_key key = {{0}};
-    const struct audit_launch launch = {&key, "s", &hold};
+    const struct audit_launch launch = {&key, "s", &earmark};
 
-    hold.slice = step->hold != 0 ? B : 0;
-    note.hold = hold;
+    earmark.slice = step->earmark != 0 ? B : 0;
+    note.earmark = earmark;
     event.memory_bytes = step->cores;
     event.vm = vmid_make(l->slice == 0 ? A : l->slice, step->number == 0 ? 1 : step->number);
     (void)fly_copy_string(event.machine, sizeof event.machine, machine);

@@ -121,7 +121,7 @@ static void test_a_row_keeps_its_held_numbers(void **state)
     assert_numbers(&second, "gpu=2,3");
     assert_int_equal(devices_fits(&machine, &two), 0);
     assert_true(devices_suffice(&machine, &two));
-    assert_false(devices_claim(&machine, &second));
+    assert_false(devices_take_exact(&machine, &second));
     devices_give_back(&machine, &first);
     assert_false(devices_resize(&machine, &three));
     assert_false(devices_resize(&machine, &(struct devices){0}));

@@ -67,8 +67,8 @@ const char *oracle_compare_record(const struct slice_record *a, const struct sli
     if (memcmp(&a->digest, &b->digest, sizeof a->digest) != 0) {
         return "digest";
     }
-    if (!hold_equal(&a->hold, &b->hold)) {
-        return "hold";
+    if (!earmark_equal(&a->earmark, &b->earmark)) {
+        return "earmark";
     }
     DIFFER(created_ms);
     if (a->kind == RECORD_BOUND) {

@@ -219,8 +219,8 @@ static uint64_t memory_used(const struct oracle *o)
         if (r->brief) {
             continue;
         }
-        (void)snprintf(leader, sizeof leader, "%x.%llx.%llx", r->hold.slice,
-                       (unsigned long long)r->hold.term, (unsigned long long)r->hold.boot);
+        (void)snprintf(leader, sizeof leader, "%x.%llx.%llx", r->earmark.slice,
+                       (unsigned long long)r->earmark.term, (unsigned long long)r->earmark.boot);
         add_name(&names, strcmp(leader, "0.0.0") == 0 ? "" : leader, "leader");
         if (r->kind == RECORD_VM && r->labels[0] != '\0') {
             (void)snprintf(labelled, sizeof labelled, "%s|%s",
@@ -518,7 +518,7 @@ static enum slice_code may_go_on(struct oracle *o, const struct command *c, int6
     if (r->kind == RECORD_DONE) {
         return SLICE_DONE_ELSEWHERE;
     }
-    if (!hold_equal(&r->hold, &c->replaces)) {
+    if (!earmark_equal(&r->earmark, &c->replaces)) {
         return SLICE_BOUND;
     }
     bool before_a_loss = o->totals.lost_ms != 0 && r->created_ms <= o->totals.lost_ms;
@@ -607,7 +607,7 @@ static enum slice_code launch(struct oracle *o, const struct command *c, struct 
     o->totals.vms_started++;
     r->kind = RECORD_VM;
     r->digest = c->digest;
-    r->hold = c->hold;
+    r->earmark = c->earmark;
     r->number = o->totals.vms_created;
     r->vm = vmid_make(o->totals.tag, r->number);
     if (c->name[0] == '\0') {
@@ -642,7 +642,7 @@ static enum slice_code bind(struct oracle *o, const struct command *c, int64_t w
 {
     enum slice_code code = may_go_on(o, c, wall_ms, x);
 
-    if (code == SLICE_BOUND && hold_equal(&(*x)->r.hold, &c->hold)) {
+    if (code == SLICE_BOUND && earmark_equal(&(*x)->r.earmark, &c->earmark)) {
         return SLICE_REPLAYED;
     }
     if (code != SLICE_OK) {
@@ -654,7 +654,7 @@ static enum slice_code bind(struct oracle *o, const struct command *c, int64_t w
     }
     (*x)->r.kind = RECORD_BOUND;
     (*x)->r.digest = c->digest;
-    (*x)->r.hold = c->hold;
+    (*x)->r.earmark = c->earmark;
     (*x)->r.generation++;
     (*x)->r.created_ms = o->totals.slice_ms;
     return SLICE_OK;
@@ -693,7 +693,7 @@ static enum slice_code done(struct oracle *o, const struct command *c, struct or
     if (r->kind == RECORD_DONE && r->vm == c->vm) {
         return SLICE_REPLAYED;
     }
-    if (r->kind == RECORD_BOUND && hold_equal(&r->hold, &c->hold)) {
+    if (r->kind == RECORD_BOUND && earmark_equal(&r->earmark, &c->earmark)) {
         r->kind = RECORD_DONE;
         r->vm = c->vm;
         return SLICE_OK;

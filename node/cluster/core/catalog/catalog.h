@@ -69,7 +69,7 @@ struct catalog_slice_state {
     bool stood_in;      /* that member is not the slice's peer, so some machines may be withheld */
     bool doubtful;      /* that member is suspect: placed on only for want of others */
     bool changing;      /* it may have machines of which nothing was heard yet */
-    bool claiming;      /* this node's slice: its cordoned machines may belong to another slice */
+    bool bidding;       /* this node's slice: its cordoned machines may belong to another slice */
     int64_t stale_ms;   /* since the slice's last word; INT64_MAX: never heard */
     int64_t founded_ms; /* wall time of its founding; 0: not known */
 };
@@ -205,7 +205,7 @@ uint32_t catalog_held_next(const struct catalog *c, uint64_t *cursor, struct cat
  * 0. Returns the machine's slice, or 0 at the end. The catalog must not change meanwhile. */
 uint32_t catalog_care_next(const struct catalog *c, uint32_t *cursor, struct catalog_machine *out);
 bool catalog_has_bookings(const struct catalog *c);
-/* Moves on whenever a cleaning may have begun to wait for a claim. */
+/* Moves on whenever a cleaning may have begun to wait for a cleaner. */
 uint64_t catalog_cleanings_version(const struct catalog *c);
 /* Slices, at most `max`, that have a machine of this name. */
 uint32_t catalog_machine_slices(const struct catalog *c, const char *name, uint32_t *out,

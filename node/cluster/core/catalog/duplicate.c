@@ -66,7 +66,7 @@ static enum duplicate_action choose(const struct duplicate_view *view,
                                     const struct duplicate_machine *m, struct rivals rivals)
 {
     if (!m->present) {
-        return rivals.slice == 0 && view->heard ? DUPLICATE_CLAIM : DUPLICATE_WAIT;
+        return rivals.slice == 0 && view->heard ? DUPLICATE_BID : DUPLICATE_WAIT;
     }
     if (!m->has_vms && !m->permanent && (m->dropped || rivals.stronger)) {
         return DUPLICATE_REMOVE;

@@ -2,14 +2,14 @@
  * duplicate - keeps a machine in one slice, although the files of several peers may list it.
  *
  * Each slice hands out the cores of its own copy of a machine, so two open copies overbook it. No
- * log spans two slices. A peer therefore claims a machine first, and looks afterwards:
+ * log spans two slices. A peer therefore bids for a machine first, and looks afterwards:
  *
  *   1. While another slice has the machine, the peer waits.
  *   2. The peer adds the machine cordoned.
  *   3. After that commit, the peer reads every other slice anew.
  *   4. If none has the machine, the peer uncordons its copy.
  *
- * Of two claims, the later one always sees the earlier one. A copy never opens beside another one,
+ * Of two bids, the later one always sees the earlier one. A copy never opens beside another one,
  * not even beside a cordoned and empty one, which may still have launches under way. The weaker
  * copy is removed instead, which its owner refuses until those launches have ended. A copy with VMs
  * is the strongest, then an open one, and then that of the older slice.
@@ -31,7 +31,7 @@ struct duplicate_view {
     const struct catalog *catalog;
     uint32_t slice; /* its own */
     bool heard;     /* all others have been heard lately */
-    bool fresh;     /* all others were read after this slice's last claim was committed */
+    bool fresh;     /* all others were read after this slice's last bid was committed */
 };
 
 enum { DUPLICATE_ALIASES_MAX = 8 };
@@ -52,15 +52,15 @@ struct duplicate_machine {
     bool has_vms;
     bool dropped;     /* the inventory no longer lists it */
     bool wanted_open; /* neither the inventory nor an admin has cordoned it */
-    bool was_open;    /* its cordon is no claim: no other copy can have opened meanwhile */
+    bool was_open;    /* its cordon is no bid: no other copy can have opened meanwhile */
     bool must_close;  /* its row or an admin forbids new VMs */
     bool permanent;   /* nothing would add it again after a removal */
 };
 
 enum duplicate_action {
     DUPLICATE_KEEP,
-    DUPLICATE_WAIT,  /* for the rival, or without one for a slice that has not answered */
-    DUPLICATE_CLAIM, /* add it cordoned */
+    DUPLICATE_WAIT, /* for the rival, or without one for a slice that has not answered */
+    DUPLICATE_BID,  /* add it cordoned */
     DUPLICATE_OPEN,
     DUPLICATE_CORDON,
     DUPLICATE_REMOVE,

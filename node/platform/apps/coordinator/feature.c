@@ -21,7 +21,7 @@ static void create(struct front *f)
     fly_list_init(&state->watches);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     if (reconciler_is_active(reconciler_of(f))) {
         watch_turn(reconciler_of(f), now.boot_ms);
@@ -50,7 +50,7 @@ const struct feature app_coordinator_feature = {
     .methods = FEATURE_METHODS(app_change_methods),
     .state_size = sizeof(struct app_coordinator_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .destroy = destroy,
 };

@@ -14,7 +14,7 @@ static void create(struct front *f)
     deploys_state(f)->hooks = hooks_create();
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     deploy_jobs_turn(f, now.boot_ms);
     follower_turn(f, now);
@@ -36,7 +36,7 @@ const struct feature deploys_feature = {
     .methods = FEATURE_METHODS(deploy_methods, hook_methods),
     .state_size = sizeof(struct deploys_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .destroy = destroy,
 };

@@ -217,7 +217,7 @@ bool actions_run(struct reconciler *r, struct app_entry *entry, const struct app
     }
     const uint32_t slice = action->kind == APP_LAUNCH ? host->slice : action->replica->slice;
     struct flight *flight = begin(r, entry, action);
-    call.ticket = ticket_encode((struct ticket){.kind = TICKET_APPS, .generation = flight->id});
+    call.cookie = cookie_encode((struct cookie){.kind = COOKIE_APPS, .generation = flight->id});
     progress_of(entry)->calls++;
     if (router_owner(r->f->config.router, slice) == NULL ||
         !router_call(r->f->config.router, slice, &call, NULL, NULL, now)) {
@@ -261,9 +261,9 @@ static bool explain_launch(const struct owner_answer *answer, char cause[static 
     return lack != HOST_LACKS_ARCH && !room->disk_short;
 }
 
-void actions_answer(struct reconciler *r, uint64_t ticket, const struct owner_answer *answer)
+void actions_answer(struct reconciler *r, uint64_t cookie, const struct owner_answer *answer)
 {
-    struct flight *flight = find(r, ticket_decode(ticket).generation);
+    struct flight *flight = find(r, cookie_decode(cookie).generation);
     const bool done = answer != NULL && answer->code == OWNER_VM;
     char cause[APP_TEXT_SIZE];
 

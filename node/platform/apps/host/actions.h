@@ -13,7 +13,7 @@ bool actions_run(struct reconciler *r, struct app_entry *entry, const struct app
 /* Drops the stored releases that the record has made obsolete, and then clears `sweeps`. */
 void actions_sweep(struct reconciler *r, struct app_entry *entry, uint32_t slice);
 /* `answer` NULL: the call was lost. */
-void actions_answer(struct reconciler *r, uint64_t ticket, const struct owner_answer *answer);
+void actions_answer(struct reconciler *r, uint64_t cookie, const struct owner_answer *answer);
 /* Keeps `starts` of the app's progress up to date during a rollout. Returns when to call again. */
 int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
                              const struct app_share *share, int64_t now_ms);

@@ -58,7 +58,7 @@ static void create(struct front *f)
     }
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct reconciler *r = reconciler_of(f);
 
@@ -84,23 +84,23 @@ static int64_t deadline(const struct front *f)
     return state->checking_ms > 0 ? earlier_ms(due_ms, r->members_ms + CHECK_POLL_MS) : due_ms;
 }
 
-static void on_answer(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
+static void on_answer(struct front *f, enum cookie_kind kind, const struct owner_answer *answer,
                       struct owner_now now)
 {
-    if (kind == TICKET_FAILOVER) {
+    if (kind == COOKIE_FAILOVER) {
         front_failover_answer(f, answer, now);
-    } else if (kind == TICKET_APPS) {
-        actions_answer(reconciler_of(f), answer->ticket, answer);
+    } else if (kind == COOKIE_APPS) {
+        actions_answer(reconciler_of(f), answer->cookie, answer);
     }
 }
 
-static void on_unanswered(struct front *f, enum ticket_kind kind, uint64_t ticket, bool sent,
+static void on_unanswered(struct front *f, enum cookie_kind kind, uint64_t cookie, bool sent,
                           struct owner_now now)
 {
-    if (kind == TICKET_FAILOVER) {
-        front_failover_unanswered(f, ticket, sent, now);
-    } else if (kind == TICKET_APPS) {
-        actions_answer(reconciler_of(f), ticket, NULL);
+    if (kind == COOKIE_FAILOVER) {
+        front_failover_unanswered(f, cookie, sent, now);
+    } else if (kind == COOKIE_APPS) {
+        actions_answer(reconciler_of(f), cookie, NULL);
     }
 }
 
@@ -123,7 +123,7 @@ static void destroy(struct front *f)
 const struct feature app_host_feature = {
     .state_size = sizeof(struct app_host_state),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .answer = on_answer,
     .unanswered = on_unanswered,

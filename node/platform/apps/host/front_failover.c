@@ -52,7 +52,7 @@ static void drop(struct front *f, struct succession *s)
 /* Nobody waits for the answer: the log shows it. */
 static void tell_owner(struct front *f, struct owner_call call, struct owner_now now)
 {
-    call.ticket = ticket_encode((struct ticket){.kind = TICKET_AGENT});
+    call.cookie = cookie_encode((struct cookie){.kind = COOKIE_AGENT});
     (void)router_call(f->config.router, vmid_tag(call.vm), &call, NULL, NULL, now);
 }
 
@@ -95,7 +95,7 @@ static void move_calls(struct front *f, struct succession *s, struct owner_now n
         const bool sent = (out.to != vmid_tag(s->vm) || leads(f, s)) &&
                           router_call(f->config.router, out.to, &out.call, NULL, NULL, now);
         if (!sent && !out.off_path) {
-            launch_not_sent(&s->launch, out.call.ticket, now.boot_ms);
+            launch_not_sent(&s->launch, out.call.cookie, now.boot_ms);
         }
     }
     if (!runs(s) && s->again_ms == INT64_MAX) {
@@ -129,7 +129,7 @@ static void launch(struct front *f, struct succession *s, struct launch_spec spe
     choose_hosts(f, &spec.regions[0]);
     launch_init(
         &s->launch, &spec,
-        ticket_encode((struct ticket){.kind = TICKET_FAILOVER, .generation = s->generation}),
+        cookie_encode((struct cookie){.kind = COOKIE_FAILOVER, .generation = s->generation}),
         fly_rng_next(&f->rng), now.boot_ms);
     move_calls(f, s, now);
 }
@@ -283,12 +283,12 @@ int64_t front_failover_deadline(const struct front *f)
 
 /* --- answers --- */
 
-static struct succession *asker(const struct front *f, uint64_t ticket)
+static struct succession *asker(const struct front *f, uint64_t cookie)
 {
     for (struct fly_list *at = app_host_state(f)->successions.next;
          at != &app_host_state(f)->successions; at = at->next) {
         struct succession *s = FLY_CONTAINER(at, struct succession, link);
-        if (s->generation == ticket_decode(ticket).generation) {
+        if (s->generation == cookie_decode(cookie).generation) {
             return s;
         }
     }
@@ -297,7 +297,7 @@ static struct succession *asker(const struct front *f, uint64_t ticket)
 
 void front_failover_answer(struct front *f, const struct owner_answer *answer, struct owner_now now)
 {
-    struct succession *s = asker(f, answer->ticket);
+    struct succession *s = asker(f, answer->cookie);
 
     if (s != NULL) {
         launch_receive(&s->launch, answer, now.boot_ms);
@@ -305,12 +305,12 @@ void front_failover_answer(struct front *f, const struct owner_answer *answer, s
     }
 }
 
-void front_failover_unanswered(struct front *f, uint64_t ticket, bool sent, struct owner_now now)
+void front_failover_unanswered(struct front *f, uint64_t cookie, bool sent, struct owner_now now)
 {
-    struct succession *s = asker(f, ticket);
+    struct succession *s = asker(f, cookie);
 
     if (s != NULL) {
-        (sent ? launch_lost : launch_not_sent)(&s->launch, ticket, now.boot_ms);
+        (sent ? launch_lost : launch_not_sent)(&s->launch, cookie, now.boot_ms);
         move_calls(f, s, now);
     }
 }

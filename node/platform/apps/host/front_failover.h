@@ -24,7 +24,7 @@ int64_t front_failover_deadline(const struct front *f);
 void front_failover_answer(struct front *f, const struct owner_answer *answer,
                            struct owner_now now);
 /* `sent`: the call may have reached its owner. */
-void front_failover_unanswered(struct front *f, uint64_t ticket, bool sent, struct owner_now now);
+void front_failover_unanswered(struct front *f, uint64_t cookie, bool sent, struct owner_now now);
 void front_failover_destroy(struct front *f);
 
 #endif

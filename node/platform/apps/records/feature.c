@@ -31,7 +31,7 @@ static void create(struct front *f)
     *(struct reconciler **)feature_state(f, &app_records_feature) = r;
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct reconciler *r = reconciler_of(f);
 
@@ -83,7 +83,7 @@ static void destroy(struct front *f)
 const struct feature app_records_feature = {
     .state_size = sizeof(struct reconciler *),
     .create = create,
-    .turn = turn,
+    .tick = tick,
     .deadline = deadline,
     .destroy = destroy,
 };

@@ -54,7 +54,7 @@ static void forget(struct front *f)
     *s = (struct status_state){0};
 }
 
-static void turn(struct front *f, struct owner_now now)
+static void tick(struct front *f, struct owner_now now)
 {
     struct reconciler *r = reconciler_of(f);
     struct status_state *s = feature_state(f, &app_status_feature);
@@ -94,6 +94,6 @@ void apps_status_each(const struct front *f,
 
 const struct feature app_status_feature = {
     .state_size = sizeof(struct status_state),
-    .turn = turn,
+    .tick = tick,
     .destroy = forget,
 };

@@ -253,7 +253,7 @@ static void act(struct notify *n, struct owner_now now)
     }
 }
 
-static void notify_turn(struct front *f, struct owner_now now)
+static void notify_tick(struct front *f, struct owner_now now)
 {
     struct notify *n = notify_of(f);
     json_t *printed = NULL;
@@ -298,7 +298,7 @@ const struct feature alerts_feature = {
     .methods = FEATURE_METHODS(notify_methods),
     .state_size = sizeof(struct notify),
     .create = notify_create,
-    .turn = notify_turn,
+    .tick = notify_tick,
     .deadline = notify_deadline,
     .destroy = notify_destroy,
 };

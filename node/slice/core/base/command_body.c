@@ -7,15 +7,15 @@
 #include "proto/model/guests.h"
 #include "proto/model/machine_labels.h"
 
-void hold_put(struct fly_writer *w, const struct hold_id *hold)
+void earmark_put(struct fly_writer *w, const struct earmark_id *earmark)
 {
-    fly_put_u32(w, hold->slice);
-    fly_put_u64(w, hold->term);
-    fly_put_u64(w, hold->boot);
-    fly_put_u64(w, hold->counter);
+    fly_put_u32(w, earmark->slice);
+    fly_put_u64(w, earmark->term);
+    fly_put_u64(w, earmark->boot);
+    fly_put_u64(w, earmark->counter);
 }
 
-void hold_get(struct fly_reader *r, struct hold_id *out)
+void earmark_get(struct fly_reader *r, struct earmark_id *out)
 {
     out->slice = fly_get_u32(r);
     out->term = fly_get_u64(r);
@@ -91,7 +91,7 @@ static void care_put(struct fly_writer *w, const struct care_step *step)
 {
     fly_put_u8(w, (uint8_t)step->action);
     fly_put_u32(w, step->seconds);
-    fly_put_u64(w, step->claim);
+    fly_put_u64(w, step->lease);
     fly_put_string8(w, step->output);
 }
 
@@ -99,7 +99,7 @@ static void care_get(struct fly_reader *r, struct care_step *step)
 {
     step->action = (enum care_action)fly_get_u8(r);
     step->seconds = fly_get_u32(r);
-    step->claim = fly_get_u64(r);
+    step->lease = fly_get_u64(r);
     fly_get_string8(r, step->output, sizeof step->output);
     r->failed = r->failed || !care_step_ok(step);
 }
@@ -151,8 +151,8 @@ static void bind_put(struct fly_writer *w, const struct command *c)
 {
     key_put(w, c);
     fly_put_bytes(w, c->digest.bytes, FLY_DIGEST_SIZE);
-    hold_put(w, &c->hold);
-    hold_put(w, &c->replaces);
+    earmark_put(w, &c->earmark);
+    earmark_put(w, &c->replaces);
 }
 
 static void launch_put(struct fly_writer *w, const struct command *c)
@@ -170,8 +170,8 @@ static void bind_get(struct fly_reader *r, struct command *c)
 {
     key_get(r, c);
     fly_get_copy(r, c->digest.bytes, FLY_DIGEST_SIZE);
-    hold_get(r, &c->hold);
-    hold_get(r, &c->replaces);
+    earmark_get(r, &c->earmark);
+    earmark_get(r, &c->replaces);
 }
 
 static void launch_get(struct fly_reader *r, struct command *c)
@@ -324,14 +324,14 @@ static void upkeep_get(struct fly_reader *r, struct command *c)
 static void done_put(struct fly_writer *w, const struct command *c)
 {
     key_put(w, c);
-    hold_put(w, &c->hold);
+    earmark_put(w, &c->earmark);
     fly_put_u64(w, c->vm);
 }
 
 static void done_get(struct fly_reader *r, struct command *c)
 {
     key_get(r, c);
-    hold_get(r, &c->hold);
+    earmark_get(r, &c->earmark);
     c->vm = fly_get_u64(r);
 }
 
@@ -371,13 +371,13 @@ static void stamp_get(struct fly_reader *r, struct command *c)
 static void cancel_put(struct fly_writer *w, const struct command *c)
 {
     key_put(w, c);
-    hold_put(w, &c->replaces);
+    earmark_put(w, &c->replaces);
 }
 
 static void cancel_get(struct fly_reader *r, struct command *c)
 {
     key_get(r, c);
-    hold_get(r, &c->replaces);
+    earmark_get(r, &c->replaces);
 }
 
 static void release_put(struct fly_writer *w, const struct command *c)

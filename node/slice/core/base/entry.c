@@ -15,8 +15,8 @@ enum { TERM_WHOLE = 1, TERM_RESERVED = 2, TERM_WAITED = 4, TERM_FIXED_END = 8 };
 /* Another VM like that of the command before, which `c` still is. */
 static void follow_get(struct fly_reader *r, struct command *c)
 {
-    c->hold = (struct hold_id){.slice = 0};
-    c->replaces = c->hold;
+    c->earmark = (struct earmark_id){.slice = 0};
+    c->replaces = c->earmark;
     c->machine = fly_get_u32(r);
     c->follows = true;
 }

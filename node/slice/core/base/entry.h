@@ -39,8 +39,8 @@ enum command_type {
     COMMAND_MACHINE_RESIZE = 4, /* refused below what is committed */
     COMMAND_MACHINE_REMOVE = 5, /* refused with VMs */
     COMMAND_LAUNCH = 6,         /* VM and key record in one */
-    COMMAND_BIND = 7,           /* home: key belongs to a hold elsewhere */
-    COMMAND_DONE = 8,           /* home: the bound hold became this VM */
+    COMMAND_BIND = 7,           /* home: key belongs to an earmark elsewhere */
+    COMMAND_DONE = 8,           /* home: the bound earmark became this VM */
     COMMAND_CANCEL = 9,         /* home: nothing will ever come of this key */
     COMMAND_DESTROY = 10,
     COMMAND_RELEASE = 11,        /* home: the VM elsewhere is gone, the key's last life begins */
@@ -107,9 +107,11 @@ struct command {
     struct fly_key key;
     char subject[FLY_SUBJECT_SIZE]; /* command_is_asked: who asks; "" where nobody is known */
     struct fly_digest digest;       /* LAUNCH BIND */
-    struct hold_id hold; /* LAUNCH: the hold it fulfils; BIND: the hold elsewhere; DONE: likewise */
-    struct hold_id replaces; /* LAUNCH BIND CANCEL: the bound hold, proven dead by Close; or none */
-    uint64_t vm;             /* DONE DESTROY RELEASE OBSERVE WANT: VM id */
+    struct earmark_id
+        earmark; /* LAUNCH: the earmark it fulfils; BIND: the earmark elsewhere; DONE: likewise */
+    struct earmark_id
+        replaces; /* LAUNCH BIND CANCEL: the bound earmark, proven dead by Close; or none */
+    uint64_t vm;  /* DONE DESTROY RELEASE OBSERVE WANT: VM id */
     /* LAUNCH; MACHINE_ADD and RESIZE: of the machine */
     uint32_t machine; /* LAUNCH: slot */
     uint32_t cores;
@@ -210,8 +212,8 @@ void entry_command_read(struct fly_reader *r, struct command *out);
  * of this slice matches no record that RELEASE looks for. */
 bool entry_asker(const struct command *c);
 
-void hold_put(struct fly_writer *w, const struct hold_id *hold);
-void hold_get(struct fly_reader *r, struct hold_id *out);
+void earmark_put(struct fly_writer *w, const struct earmark_id *earmark);
+void earmark_get(struct fly_reader *r, struct earmark_id *out);
 void details_put(struct fly_writer *w, const struct machine_details *details);
 void details_get(struct fly_reader *r, struct machine_details *out);
 void conditions_put(struct fly_writer *w, const struct vm_conditions *conditions);

@@ -27,7 +27,7 @@ enum {
     SLICE_KEY_LIFE_MS = 15 * 60 * 1000,          /* of a minted key, after its VM */
     SLICE_HASHED_KEY_LIFE_MS = 24 * 3600 * 1000, /* of a 00 key, after its VM */
     SLICE_KEY_FUTURE_MS = 120 * 1000,            /* how far ahead a minter's clock may be */
-    SLICE_HOLD_LIFE_MS = 3000,
+    SLICE_EARMARK_LIFE_MS = 3000,
 };
 
 /* What an accepted loss is jumped over by, beyond what anybody is known to have seen: the least,

@@ -223,7 +223,7 @@ void book_drop(struct book *b, struct flight *f)
     }
     fly_list_drop(&f->link);
     f->state = FLIGHT_FREE;
-    f->id = (struct hold_id){.slice = 0};
+    f->id = (struct earmark_id){.slice = 0};
     fly_list_append(&b->lists[FLIGHT_FREE], &f->link);
     b->flight_count--;
 }
@@ -244,7 +244,7 @@ struct flight *book_find(const struct book *b, const char *subject, const struct
     }
 }
 
-struct flight *book_find_hold(const struct book *b, const struct hold_id *id)
+struct flight *book_find_earmark(const struct book *b, const struct earmark_id *id)
 {
     uint32_t slot = (uint32_t)(id->counter & ((UINT32_C(1) << SLOT_BITS) - 1));
 
@@ -252,15 +252,15 @@ struct flight *book_find_hold(const struct book *b, const struct hold_id *id)
         return NULL;
     }
     struct flight *f = &b->flights[slot];
-    return f->state != FLIGHT_FREE && hold_equal(&f->id, id) ? f : NULL;
+    return f->state != FLIGHT_FREE && earmark_equal(&f->id, id) ? f : NULL;
 }
 
-bool flight_wait(struct flight *f, uint64_t ticket, enum owner_call_kind kind)
+bool flight_wait(struct flight *f, uint64_t cookie, enum owner_call_kind kind)
 {
     if (f->waiter_count == FLIGHT_WAITERS_MAX) {
         return false;
     }
-    f->waiters[f->waiter_count++] = (struct waiter){.ticket = ticket, .kind = kind};
+    f->waiters[f->waiter_count++] = (struct waiter){.cookie = cookie, .kind = kind};
     return true;
 }
 

@@ -1,10 +1,10 @@
 /*
- * book - what the owner has given away beyond what is applied: holds, and commands on their way.
+ * book - what the owner has given away beyond what is applied: earmarks, and commands on their way.
  *
- * A flight is one of them. HELD: a reservation in memory, ends by commit, close or time. WAITING:
- * a command for the next batch. PROPOSED: in a batch whose fate the log decides; it neither expires
- * nor closes. A flight keeps its reserve on a machine from its first state to its end, so that
- * applied + proposed + held ≤ capacity (I1). Pure; bounded by flights_max.
+ * A flight is one of them. EARMARKED: a reservation in memory, ends by commit, close or time.
+ * WAITING: a command for the next batch. PROPOSED: in a batch whose fate the log decides; it
+ * neither expires nor closes. A flight keeps its reserve on a machine from its first state to its
+ * end, so that applied + proposed + held ≤ capacity (I1). Pure; bounded by flights_max.
  */
 #ifndef FLY_NODE_SLICE_CORE_LEADER_BOOK_H
 #define FLY_NODE_SLICE_CORE_LEADER_BOOK_H
@@ -21,7 +21,7 @@
 #include "proto/model/preference.h"
 #include "proto/model/team_sets.h"
 
-enum flight_state { FLIGHT_FREE = 0, FLIGHT_HELD, FLIGHT_WAITING, FLIGHT_PROPOSED };
+enum flight_state { FLIGHT_FREE = 0, FLIGHT_EARMARKED, FLIGHT_WAITING, FLIGHT_PROPOSED };
 
 enum { FLIGHT_WAITERS_MAX = 3 };
 
@@ -37,7 +37,7 @@ struct reserve {
 
 /* Who is answered when the flight lands. */
 struct waiter {
-    uint64_t ticket;
+    uint64_t cookie;
     enum owner_call_kind kind;
     uint32_t before; /* flights that launched VMs for it too, right before this one */
 };
@@ -46,11 +46,11 @@ struct flight {
     enum flight_state state;
     struct command command;
     struct reserve reserve;
-    struct hold_id id;  /* LAUNCH RUN only */
-    int64_t expires_ms; /* HELD: boot clock */
-    uint64_t batch;     /* PROPOSED */
-    uint32_t hash;      /* of the key */
-    bool keyed;         /* in the index by key: LAUNCH, RUN, BIND, CANCEL */
+    struct earmark_id id; /* LAUNCH RUN only */
+    int64_t expires_ms;   /* EARMARKED: boot clock */
+    uint64_t batch;       /* PROPOSED */
+    uint32_t hash;        /* of the key */
+    bool keyed;           /* in the index by key: LAUNCH, RUN, BIND, CANCEL */
     struct waiter waiters[FLIGHT_WAITERS_MAX];
     uint32_t waiter_count;
     uint32_t behind;      /* so many flights follow this one, and are in its batch */
@@ -62,8 +62,8 @@ struct book {
     uint32_t flights_max;
     uint32_t flight_count;
     uint32_t fresh; /* flights from here on were never used: their memory is not touched */
-    struct fly_list lists[4]; /* by flight_state; HELD in order of expiry, the others of arrival:
-                               * so flights of one batch stay neighbours in memory */
+    struct fly_list lists[4]; /* by flight_state; EARMARKED in order of expiry, the others of
+                               * arrival: so flights of one batch stay neighbours in memory */
     struct index by_key;
     uint64_t *memory_held; /* per machine slot */
     uint32_t *millicores_held;
@@ -78,7 +78,7 @@ struct book {
     struct labels labels; /* of VMs that are there, and of flights */
     const struct slice_state *state;
     const char *apart; /* name of a machine that is chosen by name only; "": none */
-    uint64_t hold_counter;
+    uint64_t earmark_counter;
     struct key_hash key_hash;
 };
 
@@ -100,10 +100,10 @@ void book_drop(struct book *b, struct flight *f);
 struct flight *book_first(const struct book *b, enum flight_state state);
 /* The keyed flight of (subject, key) that is not FREE; NULL: none. `home` flights are unique. */
 struct flight *book_find(const struct book *b, const char *subject, const struct fly_key *key);
-/* The flight of this hold id; NULL: the hold is dead for ever. */
-struct flight *book_find_hold(const struct book *b, const struct hold_id *id);
+/* The flight of this earmark id; NULL: the earmark is dead for ever. */
+struct flight *book_find_earmark(const struct book *b, const struct earmark_id *id);
 /* False: no room for one more waiter. */
-bool flight_wait(struct flight *f, uint64_t ticket, enum owner_call_kind kind);
+bool flight_wait(struct flight *f, uint64_t cookie, enum owner_call_kind kind);
 
 /* Free on a machine by the book. */
 uint32_t book_millicores_free(const struct book *b, const struct slice_state *s, uint32_t machine);

@@ -136,10 +136,10 @@ static void refuse_flight(struct owner *o, struct flight *f, enum fly_status sta
 {
     for (uint32_t i = 0; i < f->waiter_count; i++) {
         const struct waiter *w = &f->waiters[i];
-        if (w->kind == OWNER_CLOSE) { /* it was never submitted and its hold is gone */
-            (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DEAD);
+        if (w->kind == OWNER_CLOSE) { /* it was never submitted and its earmark is gone */
+            (void)owner_answer_new(o, w->cookie, w->kind, OWNER_DEAD);
         } else {
-            owner_answer_refused(o, w->ticket, w->kind, status, text);
+            owner_answer_refused(o, w->cookie, w->kind, status, text);
         }
     }
     o->upkeep_asked &= !is_upkeep(f->command.type);
@@ -176,12 +176,12 @@ void owner_stop(struct owner *o, enum fly_status status, const char *text)
     }
     while ((f = book_first(&o->book, FLIGHT_PROPOSED)) != NULL) {
         for (uint32_t i = 0; i < f->waiter_count; i++) {
-            (void)owner_answer_new(o, f->waiters[i].ticket, f->waiters[i].kind, OWNER_UNKNOWN);
+            (void)owner_answer_new(o, f->waiters[i].cookie, f->waiters[i].kind, OWNER_UNKNOWN);
             o->counters.answers_unknown++;
         }
         book_drop(&o->book, f);
     }
-    while ((f = book_first(&o->book, FLIGHT_HELD)) != NULL) {
+    while ((f = book_first(&o->book, FLIGHT_EARMARKED)) != NULL) {
         book_drop(&o->book, f);
     }
 }
@@ -207,10 +207,10 @@ void owner_quarantine(struct owner *o, enum fly_status status, const char *text)
         for (uint32_t w = 0; w < f->waiter_count; w++) {
             const struct waiter *waiter = &f->waiters[w];
             if (f->state == FLIGHT_PROPOSED) {
-                (void)owner_answer_new(o, waiter->ticket, waiter->kind, OWNER_UNKNOWN);
+                (void)owner_answer_new(o, waiter->cookie, waiter->kind, OWNER_UNKNOWN);
                 o->counters.answers_unknown++;
             } else {
-                owner_answer_refused(o, waiter->ticket, waiter->kind, status, o->quarantine_text);
+                owner_answer_refused(o, waiter->cookie, waiter->kind, status, o->quarantine_text);
             }
         }
         f->waiter_count = 0;
@@ -284,40 +284,40 @@ void owner_allow_series(struct owner *o)
 static void answer_result(struct owner *o, const struct waiter *w, const struct slice_result *r)
 {
     switch (r->code) {
-    case SLICE_OK: /* new for whoever launched it, not for whoever came to close its hold */
-        (void)owner_answer_record(o, w->ticket, w->kind, r->record, w->kind == OWNER_CLOSE);
+    case SLICE_OK: /* new for whoever launched it, not for whoever came to close its earmark */
+        (void)owner_answer_record(o, w->cookie, w->kind, r->record, w->kind == OWNER_CLOSE);
         return;
     case SLICE_REPLAYED:
     case SLICE_BOUND:
     case SLICE_DONE_ELSEWHERE:
     case SLICE_CANCELLED:
-        (void)owner_answer_record(o, w->ticket, w->kind, r->record, true);
+        (void)owner_answer_record(o, w->cookie, w->kind, r->record, true);
         return;
     case SLICE_KEY_REUSED:
-        (void)owner_answer_new(o, w->ticket, w->kind, OWNER_KEY_REUSED);
+        (void)owner_answer_new(o, w->cookie, w->kind, OWNER_KEY_REUSED);
         return;
     case SLICE_KEY_EXPIRED:
-        (void)owner_answer_new(o, w->ticket, w->kind, OWNER_KEY_EXPIRED);
+        (void)owner_answer_new(o, w->cookie, w->kind, OWNER_KEY_EXPIRED);
         return;
     case SLICE_KEY_FUTURE:
-        (void)owner_answer_new(o, w->ticket, w->kind, OWNER_KEY_INVALID);
+        (void)owner_answer_new(o, w->cookie, w->kind, OWNER_KEY_INVALID);
         return;
     case SLICE_NOT_FOUND:
-        (void)owner_answer_new(o, w->ticket, w->kind, OWNER_NOT_FOUND);
+        (void)owner_answer_new(o, w->cookie, w->kind, OWNER_NOT_FOUND);
         return;
     case SLICE_TABLE_FULL:
-        owner_answer_refused(o, w->ticket, w->kind, FLY_RESOURCE_EXHAUSTED,
+        owner_answer_refused(o, w->cookie, w->kind, FLY_RESOURCE_EXHAUSTED,
                              "the slice has no memory left for another VM and its key");
         return;
     case SLICE_NO_ROOM:
-        owner_answer_refused(o, w->ticket, w->kind, FLY_ABORTED,
+        owner_answer_refused(o, w->cookie, w->kind, FLY_ABORTED,
                              "the machine changed during the launch");
         return;
     case SLICE_EXISTS:
     case SLICE_IN_USE:
     case SLICE_STALE:
     default:
-        owner_answer_refused(o, w->ticket, w->kind, FLY_UNAVAILABLE,
+        owner_answer_refused(o, w->cookie, w->kind, FLY_UNAVAILABLE,
                              "another leader took over before the change was applied");
     }
 }
@@ -332,7 +332,7 @@ static void land_several(struct owner *o, const struct flight *f, const struct w
     if (slot == SLICE_NONE) { /* then none behind it is there either, for the same reason */
         answer_result(o, w, r);
     } else {
-        owner_answer_record(o, w->ticket, w->kind, slot, false)->more = w->before;
+        owner_answer_record(o, w->cookie, w->kind, slot, false)->more = w->before;
     }
 }
 
@@ -357,22 +357,22 @@ static void land(struct owner *o, struct flight *f, const struct slice_result *r
     for (uint32_t i = 0; i < f->waiter_count; i++) {
         const struct waiter *w = &f->waiters[i];
         if (f->command.type == COMMAND_CARE && r->code == SLICE_REPLAYED) {
-            owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK)->replayed = true;
+            owner_answer_new(o, w->cookie, w->kind, OWNER_DONE_OK)->replayed = true;
         } else if (w->kind == OWNER_MACHINE) {
             owner_answer_machine(o, w, r->code);
         } else if ((w->kind == OWNER_DONE || w->kind == OWNER_RELEASE || w->kind == OWNER_LOSS) &&
                    (r->code == SLICE_OK || r->code == SLICE_REPLAYED)) {
-            (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK);
+            (void)owner_answer_new(o, w->cookie, w->kind, OWNER_DONE_OK);
         } else if (w->kind == OWNER_CLOSE && !became_vm(o, r)) {
-            (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DEAD);
+            (void)owner_answer_new(o, w->cookie, w->kind, OWNER_DEAD);
         } else if (w->kind == OWNER_EXTEND && r->code == SLICE_NO_ROOM) {
-            owner_refuse_prolong(o, w->ticket, &f->command, r->record);
+            owner_refuse_prolong(o, w->cookie, &f->command, r->record);
         } else if (w->kind == OWNER_EXTEND && r->code == SLICE_IN_USE) {
-            owner_refuse_booked(o, w->ticket, r->record);
+            owner_refuse_booked(o, w->cookie, r->record);
         } else if (w->kind == OWNER_ACCESS && r->code == SLICE_NO_ROOM) {
-            owner_refuse_access(o, w->ticket, &f->command, r->record);
+            owner_refuse_access(o, w->cookie, &f->command, r->record);
         } else if (missed_revocation(o, f, r)) {
-            owner_answer_refused(o, w->ticket, w->kind, FLY_UNAVAILABLE,
+            owner_answer_refused(o, w->cookie, w->kind, FLY_UNAVAILABLE,
                                  "the VM's command has just ended: try again");
         } else if (w->before > 0) {
             land_several(o, f, w, r);
@@ -476,10 +476,10 @@ enum fly_status owner_apply(struct owner *o, const uint8_t *data, size_t size,
 
 void owner_tick(struct owner *o, struct owner_now now)
 {
-    for (struct flight *f = book_first(&o->book, FLIGHT_HELD);
-         f != NULL && f->expires_ms <= now.boot_ms; f = book_first(&o->book, FLIGHT_HELD)) {
+    for (struct flight *f = book_first(&o->book, FLIGHT_EARMARKED);
+         f != NULL && f->expires_ms <= now.boot_ms; f = book_first(&o->book, FLIGHT_EARMARKED)) {
         book_drop(&o->book, f);
-        o->counters.holds_expired++;
+        o->counters.earmarks_expired++;
     }
     if (owner_may_speak(o)) {
         /* First, because a booking cannot expire until it is marked as missed. */
@@ -495,7 +495,7 @@ void owner_tick(struct owner *o, struct owner_now now)
 
 int64_t owner_deadline(const struct owner *o)
 {
-    const struct flight *f = book_first(&o->book, FLIGHT_HELD);
+    const struct flight *f = book_first(&o->book, FLIGHT_EARMARKED);
     int64_t due_ms = owner_may_speak(o) ? o->ending_due_ms : INT64_MAX;
 
     if (owner_may_speak(o) && o->renewals_due_ms != 0 && o->renewals_due_ms < due_ms) {

@@ -5,14 +5,14 @@
  * batches to append to the log, answers to the calls, and numbered events. The book is what was
  * applied plus what was proposed plus what is held; it never exceeds a machine (I1).
  *
- *   call ──▶ owner_call ──▶ hold (memory) or command ──▶ owner_next_batch ──▶ log ──▶ owner_apply
- *                │                                                             │
- *                └────────────── owner_next_answer ◀──────────────────────────┘
+ *   call ──▶ owner_call ──▶ earmark (memory) or command ──▶ owner_next_batch ──▶ log ──▶
+ * owner_apply │                                                             │ └──────────────
+ * owner_next_answer ◀──────────────────────────┘
  *
  * Rules that keep one VM per key (each of them has a mutant in tests/sim/launch/mutants):
  *  - Nothing is answered about a key before an entry of the own term was applied (ready).
- *  - A hold id that is not in the table is dead for ever; a proposed hold neither expires nor
- *    closes: Close waits for its outcome.
+ *  - An earmark id that is not in the table is dead for ever; a proposed earmark neither expires
+ * nor closes: Close waits for its outcome.
  *  - A batch that the log refused before submission is REFUSED; one whose outcome is not known is
  *    UNKNOWN, and the owner speaks of no key again: owner_stop, then a new owner over the log.
  *
@@ -38,8 +38,8 @@ struct owner_config {
     struct slice_config slice;
     uint32_t tag;              /* of this slice; must match the log once it is founded */
     uint32_t root_tag;         /* home of hashed keys */
-    uint32_t flights_max;      /* holds and proposals together, 16..65535 */
-    int64_t hold_life_ms;      /* SLICE_HOLD_LIFE_MS */
+    uint32_t flights_max;      /* earmarks and proposals together, 16..65535 */
+    int64_t earmark_life_ms;   /* SLICE_EARMARK_LIFE_MS */
     uint32_t events_max;       /* retention, events: 65,536 */
     uint32_t events_bytes_max; /* retention, bytes: 64 MiB */
     uint64_t boot;             /* random, nonzero, never used before */
@@ -48,7 +48,7 @@ struct owner_config {
     bool awaits_fences; /* after a LOSS, it places no VM until owner_set_fenced */
 };
 
-/* Both clocks, read once per turn by the shell. */
+/* Both clocks, read once per tick by the shell. */
 struct owner_now {
     int64_t boot_ms;
     int64_t wall_ms;
@@ -58,7 +58,7 @@ struct owner_counters {
     uint64_t calls;
     uint64_t refused;
     uint64_t held;
-    uint64_t holds_expired;
+    uint64_t earmarks_expired;
     uint64_t batches;
     uint64_t commands;
     uint64_t answers_unknown;
@@ -120,8 +120,9 @@ void owner_set_host(struct owner *o, const char *machine);
 void owner_set_own_machine(struct owner *o, const char *machine);
 /* Replaces `root_tag` after the loss of that slice. 0: its successor is not known yet. */
 void owner_set_key_home(struct owner *o, uint32_t tag);
-/* Applies to new holds. A hold must outlast the entry that binds its key in another slice. */
-void owner_set_hold_life(struct owner *o, int64_t life_ms);
+/* Applies to new earmarks. An earmark must outlast the entry that binds its key in another slice.
+ */
+void owner_set_earmark_life(struct owner *o, int64_t life_ms);
 /* Lets a standby place allocations on the machine in this slot, or ends that. */
 void owner_offer(struct owner *o, uint32_t slot, bool offered);
 
@@ -145,9 +146,9 @@ bool owner_ready(const struct owner *o);
 void owner_stop(struct owner *o, enum fly_status status, const char *text);
 
 /* This owner may not speak (standing.h): until it is released every call but LOSS is REFUSED with
- * `status` and `text`, which is static or interned: answers carry it and outlive this owner. Holds
- * end, what waits for the log is REFUSED, what is proposed is UNKNOWN to its callers. It may lead
- * meanwhile. Again: another reason. */
+ * `status` and `text`, which is static or interned: answers carry it and outlive this owner.
+ * Earmarks end, what waits for the log is REFUSED, what is proposed is UNKNOWN to its callers. It
+ * may lead meanwhile. Again: another reason. */
 void owner_quarantine(struct owner *o, enum fly_status status, const char *text);
 void owner_release_quarantine(struct owner *o);
 /* Why not; NULL: it speaks. For marking what is read from it meanwhile. */
@@ -156,7 +157,7 @@ const char *owner_quarantined(const struct owner *o);
 /* Takes one call; its answer comes out of owner_next_answer, once, now or later. */
 void owner_call(struct owner *o, const struct owner_call *call, struct owner_now now);
 
-/* Runs expiries. First thing in every turn (DESIGN 7). */
+/* Runs expiries. First thing in every tick (DESIGN 7). */
 void owner_tick(struct owner *o, struct owner_now now);
 /* When owner_tick has something to do next (boot ms); INT64_MAX: never. */
 int64_t owner_deadline(const struct owner *o);

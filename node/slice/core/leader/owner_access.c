@@ -10,7 +10,7 @@ void owner_call_access(struct owner *o, const struct owner_call *c)
     struct command command = owner_command_of(c, COMMAND_ACCESS);
 
     if (!access_request_ok(c->access, c->name)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_INVALID_ARGUMENT,
                              "the change of access is invalid");
         return;
     }
@@ -18,13 +18,13 @@ void owner_call_access(struct owner *o, const struct owner_call *c)
     (void)owner_propose(o, c, &command, NULL);
 }
 
-void owner_refuse_access(struct owner *o, uint64_t ticket, const struct command *c, uint32_t slot)
+void owner_refuse_access(struct owner *o, uint64_t cookie, const struct command *c, uint32_t slot)
 {
     const char *obstacle =
         slice_access_obstacle(slice_record_at(o->state, slot), c->access, c->name);
 
     /* A later command of the same entry may have removed the obstacle. */
-    owner_answer_refused(o, ticket, OWNER_ACCESS,
+    owner_answer_refused(o, cookie, OWNER_ACCESS,
                          obstacle != NULL ? FLY_FAILED_PRECONDITION : FLY_UNAVAILABLE,
                          obstacle != NULL ? obstacle : "the VM changed during the request");
 }

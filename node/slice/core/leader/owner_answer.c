@@ -15,7 +15,7 @@ struct command owner_command_of(const struct owner_call *c, enum command_type ty
         .type = type,
         .key = c->key,
         .digest = c->digest,
-        .hold = c->hold,
+        .earmark = c->earmark,
         .replaces = c->replaces,
         .vm = c->vm,
         .cores = c->cores,
@@ -52,27 +52,27 @@ struct flight *owner_propose(struct owner *o, const struct owner_call *c,
     struct flight *f = book_add(&o->book, command, FLIGHT_WAITING, reserve);
 
     if (f == NULL) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_RESOURCE_EXHAUSTED,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_RESOURCE_EXHAUSTED,
                              "too many calls are in progress on this slice owner");
         return NULL;
     }
-    FLY_CHECK(flight_wait(f, c->ticket, c->kind));
+    FLY_CHECK(flight_wait(f, c->cookie, c->kind));
     return f;
 }
 
-struct owner_answer *owner_answer_new(struct owner *o, uint64_t ticket, enum owner_call_kind kind,
+struct owner_answer *owner_answer_new(struct owner *o, uint64_t cookie, enum owner_call_kind kind,
                                       enum owner_code code)
 {
     FLY_CHECK(o->answer_end < o->answers_max); /* the shell takes all answers after each step */
     struct owner_answer *a = &o->answers[o->answer_end++];
-    *a = (struct owner_answer){.ticket = ticket, .kind = kind, .code = code, .logged = o->applying};
+    *a = (struct owner_answer){.cookie = cookie, .kind = kind, .code = code, .logged = o->applying};
     return a;
 }
 
-void owner_answer_refused(struct owner *o, uint64_t ticket, enum owner_call_kind kind,
+void owner_answer_refused(struct owner *o, uint64_t cookie, enum owner_call_kind kind,
                           enum fly_status status, const char *text)
 {
-    struct owner_answer *a = owner_answer_new(o, ticket, kind, OWNER_REFUSED);
+    struct owner_answer *a = owner_answer_new(o, cookie, kind, OWNER_REFUSED);
 
     a->status = status;
     a->text = text;
@@ -186,21 +186,21 @@ bool owner_away_at(const struct owner *o, uint32_t slot, struct key_away *out)
         return false;
     }
     *out = (struct key_away){.key = r->key,
-                             .hold = r->hold,
+                             .earmark = r->earmark,
                              .vm = r->kind == RECORD_DONE ? r->vm : 0,
                              .since_ms = r->created_ms};
     memcpy(out->subject, r->subject, sizeof out->subject);
     return true;
 }
 
-struct owner_answer *owner_answer_record(struct owner *o, uint64_t ticket,
+struct owner_answer *owner_answer_record(struct owner *o, uint64_t cookie,
                                          enum owner_call_kind kind, uint32_t slot, bool replayed)
 {
     const struct slice_record *r = slice_record_at(o->state, slot);
-    struct owner_answer *a = owner_answer_new(o, ticket, kind, OWNER_VM);
+    struct owner_answer *a = owner_answer_new(o, cookie, kind, OWNER_VM);
 
     a->vm_id = r->vm;
-    a->hold = r->hold;
+    a->earmark = r->earmark;
     switch (r->kind) {
     case RECORD_VM:
         a->replayed = replayed;

@@ -52,20 +52,20 @@ uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c)
     return owner_judge_booking(o, slot, &spec, now, end_ms).lacks == 0 ? slot : SLICE_NONE;
 }
 
-void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot)
+void owner_refuse_booked(struct owner *o, uint64_t cookie, uint32_t slot)
 {
     const struct slice_record *r = slice_record_at(o->state, slot);
     const struct booking *next = slice_next_booking(o->state, r->machine);
 
     if (r->state != VM_BOOKED &&
         next == NULL) { /* a later command of the same entry has ended it */
-        owner_answer_refused(o, ticket, OWNER_EXTEND, FLY_UNAVAILABLE,
+        owner_answer_refused(o, cookie, OWNER_EXTEND, FLY_UNAVAILABLE,
                              "the machine's bookings changed during the extension");
         return;
     }
     const uint64_t vm = r->state == VM_BOOKED ? r->vm : next->vm;
     const int64_t left_ms = slice_boundary_ms(o->state, r->machine) - slice_now(o->state).wall_ms;
-    struct owner_answer *a = owner_answer_new(o, ticket, OWNER_EXTEND, OWNER_REFUSED);
+    struct owner_answer *a = owner_answer_new(o, cookie, OWNER_EXTEND, OWNER_REFUSED);
 
     a->status = FLY_ALREADY_EXISTS;
     a->text = "the machine is booked";

@@ -18,19 +18,19 @@
 
 static void answer(struct owner *o, const struct owner_call *c, enum owner_code code)
 {
-    (void)owner_answer_new(o, c->ticket, c->kind, code);
+    (void)owner_answer_new(o, c->cookie, c->kind, code);
 }
 
 static void refuse(struct owner *o, const struct owner_call *c, enum fly_status status,
                    const char *text)
 {
-    owner_answer_refused(o, c->ticket, c->kind, status, text);
+    owner_answer_refused(o, c->cookie, c->kind, status, text);
 }
 
 /* Joins a flight that has not landed yet; its outcome is this call's too. */
 static void join(struct owner *o, const struct owner_call *c, struct flight *f)
 {
-    if (!flight_wait(f, c->ticket, c->kind)) {
+    if (!flight_wait(f, c->cookie, c->kind)) {
         answer(o, c, OWNER_BUSY);
     }
 }
@@ -70,7 +70,7 @@ static void tell_spec(const struct owner_call *c, struct vm *out)
 }
 
 /* Answers when the key's record decides the call. True: it does not (there is none, or it is bound
- * to the hold that `replaces` proves dead). */
+ * to the earmark that `replaces` proves dead). */
 static bool record_leaves_open(struct owner *o, const struct owner_call *c, bool compare_spec)
 {
     uint32_t slot = slice_record_find(o->state, c->subject, &c->key);
@@ -83,14 +83,14 @@ static bool record_leaves_open(struct owner *o, const struct owner_call *c, bool
         answer(o, c, OWNER_KEY_REUSED);
         return false;
     }
-    if (r->kind == RECORD_BOUND && hold_equal(&r->hold, &c->replaces)) {
+    if (r->kind == RECORD_BOUND && earmark_equal(&r->earmark, &c->replaces)) {
         if (compare_spec && slice_bind_doubtful(o->state, r)) {
             answer(o, c, OWNER_KEY_EXPIRED);
             return false;
         }
         return true;
     }
-    struct owner_answer *a = owner_answer_record(o, c->ticket, c->kind, slot, true);
+    struct owner_answer *a = owner_answer_record(o, c->cookie, c->kind, slot, true);
     a->more = a->code == OWNER_VM && c->count > 0 ? c->count - 1 : 0;
     if (r->brief && compare_spec) {
         tell_spec(c, &a->vm);
@@ -120,7 +120,7 @@ static bool key_young(struct owner *o, const struct owner_call *c, struct owner_
     return false;
 }
 
-/* --- Open, Hold, Commit, Close --- */
+/* --- Open, Earmark, Commit, Close --- */
 
 /* Only the host takes a workload; an allocation leaves it free for them where it can. */
 static uint32_t choose(struct owner *o, const struct owner_call *c)
@@ -203,7 +203,7 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
     }
     if (machine == SLICE_NONE || c->folder_missing || c->disk_short ||
         c->lack.kind != HOST_LACKS_NOTHING) {
-        struct owner_answer *a = owner_answer_new(o, c->ticket, c->kind, OWNER_ELSEWHERE);
+        struct owner_answer *a = owner_answer_new(o, c->cookie, c->kind, OWNER_ELSEWHERE);
         if (c->purpose == PURPOSE_VM) { /* it looks at every machine */
             owner_room_for(o, c, &a->room);
         }
@@ -242,13 +242,13 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
         refuse(o, c, FLY_RESOURCE_EXHAUSTED, "too many calls are in progress on this slice owner");
         return NULL;
     }
-    f->id = (struct hold_id){
+    f->id = (struct earmark_id){
         .slice = o->config.tag,
         .term = o->term,
         .boot = o->config.boot,
-        .counter = ++o->book.hold_counter << 16 | (uint64_t)(f - o->book.flights),
+        .counter = ++o->book.earmark_counter << 16 | (uint64_t)(f - o->book.flights),
     };
-    f->command.hold = f->id;
+    f->command.earmark = f->id;
     return f;
 }
 
@@ -262,7 +262,7 @@ static void launch_behind(struct owner *o, const struct owner_call *c, struct fl
     uint32_t max = c->count < SLICE_BATCH_COMMANDS_MAX ? c->count : SLICE_BATCH_COMMANDS_MAX;
 
     next.follows = true;
-    next.hold = next.replaces = (struct hold_id){.slice = 0};
+    next.earmark = next.replaces = (struct earmark_id){.slice = 0};
     for (first->behind = 0; first->behind + 1 < max; first->behind++) {
         next.key = key_next(&next.key, 1);
         if (c->terms.whole) {
@@ -282,24 +282,24 @@ static void launch_behind(struct owner *o, const struct owner_call *c, struct fl
         }
         last = f;
     }
-    FLY_CHECK(flight_wait(last, c->ticket, c->kind));
+    FLY_CHECK(flight_wait(last, c->cookie, c->kind));
     last->waiters[0].before = first->behind;
 }
 
-void owner_set_hold_life(struct owner *o, int64_t life_ms)
+void owner_set_earmark_life(struct owner *o, int64_t life_ms)
 {
-    o->config.hold_life_ms = life_ms;
+    o->config.earmark_life_ms = life_ms;
 }
 
-static void hold(struct owner *o, const struct owner_call *c, struct owner_now now)
+static void earmark(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
-    struct flight *f = place(o, c, FLIGHT_HELD);
+    struct flight *f = place(o, c, FLIGHT_EARMARKED);
 
     if (f == NULL) {
         return;
     }
-    f->expires_ms = now.boot_ms + o->config.hold_life_ms;
-    owner_answer_new(o, c->ticket, c->kind, OWNER_HELD)->hold = f->id;
+    f->expires_ms = now.boot_ms + o->config.earmark_life_ms;
+    owner_answer_new(o, c->cookie, c->kind, OWNER_EARMARKED)->earmark = f->id;
     o->counters.held++;
 }
 
@@ -318,18 +318,18 @@ static void call_open(struct owner *o, const struct owner_call *c, struct owner_
         return;
     }
     if (!c->commit) {
-        hold(o, c, now);
+        earmark(o, c, now);
         return;
     }
     struct flight *f = place(o, c, FLIGHT_WAITING);
     if (f != NULL && c->count > 1 && !workload_given(&c->workload) && c->terms.starts_s == 0) {
         launch_behind(o, c, f);
     } else if (f != NULL) {
-        FLY_CHECK(flight_wait(f, c->ticket, c->kind));
+        FLY_CHECK(flight_wait(f, c->cookie, c->kind));
     }
 }
 
-static void call_hold(struct owner *o, const struct owner_call *c, struct owner_now now)
+static void call_earmark(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
     bool home = key_home(&c->key, o->config.root_tag) == o->config.tag;
 
@@ -339,7 +339,7 @@ static void call_hold(struct owner *o, const struct owner_call *c, struct owner_
     if (home && book_find(&o->book, c->subject, &c->key) != NULL) {
         answer(o, c, OWNER_BUSY);
     } else if (key_young(o, c, now)) {
-        hold(o, c, now);
+        earmark(o, c, now);
     }
 }
 
@@ -351,32 +351,33 @@ static bool answered_vm(struct owner *o, const struct owner_call *c)
     if (slice_record_at(o->state, slot)->kind != RECORD_VM) {
         return false;
     }
-    (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+    (void)owner_answer_record(o, c->cookie, c->kind, slot, true);
     return true;
 }
 
-/* The hold may have become a VM whose record went with its key's last life. DEAD would be a lie on
- * which home makes a second VM. */
+/* The earmark may have become a VM whose record went with its key's last life. DEAD would be a lie
+ * on which home makes a second VM. */
 static bool may_be_forgotten(const struct owner *o, const struct owner_call *c)
 {
     return key_minted(&c->key) && key_mint_s(&c->key) <= slice_totals(o->state)->purged_mint_s &&
            slice_record_find(o->state, c->subject, &c->key) == SLICE_NONE;
 }
 
-/* The flight of c->hold. NULL: answered; the hold is dead, or it is not ours to judge. */
-static struct flight *live_hold(struct owner *o, const struct owner_call *c)
+/* The flight of c->earmark. NULL: answered; the earmark is dead, or it is not ours to judge. */
+static struct flight *live_earmark(struct owner *o, const struct owner_call *c)
 {
-    if (c->hold.slice != o->config.tag) {
+    if (c->earmark.slice != o->config.tag) {
         refuse(o, c, FLY_INVALID_ARGUMENT, "this reservation belongs to another slice");
         return NULL;
     }
     /* After an accepted loss a later term may only mean that it is lost; no key that is too old by
      * the log can become anything, whoever leads. */
-    if (c->hold.term > o->term && slice_totals(o->state)->lost_ms == 0 && !may_be_forgotten(o, c)) {
+    if (c->earmark.term > o->term && slice_totals(o->state)->lost_ms == 0 &&
+        !may_be_forgotten(o, c)) {
         refuse(o, c, FLY_UNAVAILABLE, "a later leader made this reservation");
         return NULL;
     }
-    struct flight *f = book_find_hold(&o->book, &c->hold);
+    struct flight *f = book_find_earmark(&o->book, &c->earmark);
     if (f == NULL) {
         answer(o, c, may_be_forgotten(o, c) ? OWNER_KEY_EXPIRED : OWNER_DEAD);
         return NULL;
@@ -390,18 +391,18 @@ static struct flight *live_hold(struct owner *o, const struct owner_call *c)
 
 static void call_commit(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
-    struct flight *f = answered_vm(o, c) ? NULL : live_hold(o, c);
+    struct flight *f = answered_vm(o, c) ? NULL : live_earmark(o, c);
 
     if (f == NULL) {
         return;
     }
-    if (f->state == FLIGHT_HELD && f->expires_ms <= now.boot_ms) {
+    if (f->state == FLIGHT_EARMARKED && f->expires_ms <= now.boot_ms) {
         book_drop(&o->book, f);
-        o->counters.holds_expired++;
+        o->counters.earmarks_expired++;
         answer(o, c, OWNER_DEAD);
         return;
     }
-    if (f->state == FLIGHT_HELD) {
+    if (f->state == FLIGHT_EARMARKED) {
         book_move(&o->book, f, FLIGHT_WAITING);
     }
     join(o, c, f);
@@ -409,12 +410,12 @@ static void call_commit(struct owner *o, const struct owner_call *c, struct owne
 
 static void call_close(struct owner *o, const struct owner_call *c)
 {
-    struct flight *f = answered_vm(o, c) ? NULL : live_hold(o, c);
+    struct flight *f = answered_vm(o, c) ? NULL : live_earmark(o, c);
 
     if (f == NULL) {
         return;
     }
-    if (f->state == FLIGHT_HELD) {
+    if (f->state == FLIGHT_EARMARKED) {
         book_drop(&o->book, f);
         answer(o, c, OWNER_DEAD);
         return;
@@ -426,7 +427,7 @@ static void call_close(struct owner *o, const struct owner_call *c)
 
 static void call_bind(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
-    if (c->hold.slice == 0 || c->hold.slice == o->config.tag) {
+    if (c->earmark.slice == 0 || c->earmark.slice == o->config.tag) {
         refuse(o, c, FLY_INVALID_ARGUMENT,
                "a key can only be bound to a reservation in another slice");
         return;
@@ -436,7 +437,7 @@ static void call_bind(struct owner *o, const struct owner_call *c, struct owner_
     }
     struct flight *f = book_find(&o->book, c->subject, &c->key);
     if (f != NULL) {
-        if (f->command.type == COMMAND_BIND && hold_equal(&f->command.hold, &c->hold)) {
+        if (f->command.type == COMMAND_BIND && earmark_equal(&f->command.earmark, &c->earmark)) {
             join(o, c, f);
         } else {
             answer(o, c, OWNER_BUSY);
@@ -456,7 +457,7 @@ static void call_done(struct owner *o, const struct owner_call *c)
 
     if (r->kind == RECORD_DONE && r->vm == c->vm) {
         answer(o, c, OWNER_DONE_OK);
-    } else if (r->kind == RECORD_BOUND && hold_equal(&r->hold, &c->hold)) {
+    } else if (r->kind == RECORD_BOUND && earmark_equal(&r->earmark, &c->earmark)) {
         const struct command done = owner_command_of(c, COMMAND_DONE);
         (void)owner_propose(o, c, &done, NULL);
     } else {
@@ -480,7 +481,7 @@ static void call_cancel(struct owner *o, const struct owner_call *c, struct owne
         return;
     }
     struct flight *f = book_find(&o->book, c->subject, &c->key);
-    if (f != NULL && f->state != FLIGHT_HELD) {
+    if (f != NULL && f->state != FLIGHT_EARMARKED) {
         answer(o, c, OWNER_BUSY);
         return;
     }
@@ -553,8 +554,8 @@ void owner_call(struct owner *o, const struct owner_call *c, struct owner_now no
     case OWNER_COMMIT:
         call_commit(o, c, now);
         break;
-    case OWNER_HOLD:
-        call_hold(o, c, now);
+    case OWNER_EARMARK:
+        call_earmark(o, c, now);
         break;
     case OWNER_BIND:
         call_bind(o, c, now);

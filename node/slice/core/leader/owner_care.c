@@ -1,6 +1,6 @@
 /*
  * owner_care - the leader's side of cleanings and checks: which steps need an entry, and when a
- * claim or a pause is over. The wheel follows the log like that of owner_ending.c.
+ * lease or a pause is over. The wheel follows the log like that of owner_ending.c.
  */
 #include <string.h>
 
@@ -32,12 +32,12 @@ void owner_call_care(struct owner *o, const struct owner_call *c)
     const uint32_t slot = slice_machine_find(o->state, c->name);
 
     if (!care_step_ok(c->care)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
-                             "the claim, the time or the output is invalid");
+        owner_answer_refused(o, c->cookie, c->kind, FLY_INVALID_ARGUMENT,
+                             "the lease, the time or the output is invalid");
     } else if (slot == SLICE_NONE) {
-        (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
+        (void)owner_answer_new(o, c->cookie, c->kind, OWNER_NOT_FOUND);
     } else if (!slice_care_moves(o->state, slot, c->care) || ignores_check(o, slot, c->care)) {
-        owner_answer_new(o, c->ticket, c->kind, OWNER_DONE_OK)->replayed = true;
+        owner_answer_new(o, c->cookie, c->kind, OWNER_DONE_OK)->replayed = true;
     } else {
         const struct command command = owner_care_command(c);
         (void)owner_propose(o, c, &command, NULL);

@@ -11,7 +11,7 @@ bool owner_keeps(struct owner *o, const struct owner_call *c, struct owner_now n
     const struct slice_record *r = slice_record_at(o->state, slot);
     const int64_t most_s = owner_allowed_ms(c, r, now) / 1000;
     if (r->state == VM_DESTROYED || !r->tenure.held) { /* a repeated call */
-        (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+        (void)owner_answer_record(o, c->cookie, c->kind, slot, true);
         return true;
     }
     if (r->tenure.revoked_by[0] != '\0' || most_s == 0) {

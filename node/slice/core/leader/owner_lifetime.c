@@ -48,9 +48,9 @@ static int64_t extension_max_ms(const struct owner *o, const struct owner_call *
     return r->tenure.former_end_ms != 0 && back_ms > allowed_ms ? back_ms : allowed_ms;
 }
 
-static void refuse_too_long(struct owner *o, uint64_t ticket, uint64_t vm, int64_t left_ms)
+static void refuse_too_long(struct owner *o, uint64_t cookie, uint64_t vm, int64_t left_ms)
 {
-    struct owner_answer *a = owner_answer_new(o, ticket, OWNER_EXTEND, OWNER_REFUSED);
+    struct owner_answer *a = owner_answer_new(o, cookie, OWNER_EXTEND, OWNER_REFUSED);
 
     a->status = FLY_OUT_OF_RANGE;
     a->text = "the time exceeds the quota";
@@ -58,12 +58,12 @@ static void refuse_too_long(struct owner *o, uint64_t ticket, uint64_t vm, int64
     a->left_ms = left_ms > 0 ? (uint64_t)left_ms : 0;
 }
 
-void owner_refuse_prolong(struct owner *o, uint64_t ticket, const struct command *c, uint32_t slot)
+void owner_refuse_prolong(struct owner *o, uint64_t cookie, const struct command *c, uint32_t slot)
 {
     const int64_t end_ms = slice_record_end(slice_record_at(o->state, slot));
     const int64_t taken_ms = c->addition != 0 ? end_ms - slice_totals(o->state)->slice_ms : 0;
 
-    refuse_too_long(o, ticket, c->vm, (int64_t)c->most_s * 1000 - taken_ms);
+    refuse_too_long(o, cookie, c->vm, (int64_t)c->most_s * 1000 - taken_ms);
 }
 
 /* An end that comes no later than the present one is always allowed. */
@@ -77,14 +77,14 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
     struct command command = owner_command_of(c, c->keeps_later ? COMMAND_PROLONG : COMMAND_EXTEND);
 
     if (!owner_stores_sharing(o)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
+        owner_answer_refused(o, c->cookie, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
         return;
     }
     if (slice_record_must_end_before(
             r, slice_extended_end(
                    r, (c->keeps_later && c->addition != 0 ? end_ms : owner_slice_ms(o, now)) +
                           wanted_ms))) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_FAILED_PRECONDITION,
                              "this reservation has passed a waiter in the line because it ends in "
                              "time, so it cannot be extended");
         return;
@@ -95,7 +95,7 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
         /* Rounded up, or a quota of 8h would refuse 4h more for a launch of 4h. */
         command.most_s = (uint32_t)((most_ms + 999) / 1000);
     } else if (wanted_ms > most_ms && end_ms != 0 && owner_slice_ms(o, now) + wanted_ms > end_ms) {
-        refuse_too_long(o, c->ticket, c->vm, most_ms);
+        refuse_too_long(o, c->cookie, c->vm, most_ms);
         return;
     }
     o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;
@@ -121,10 +121,10 @@ static void shorten(struct owner *o, const struct owner_call *c, const struct sl
     struct command command = owner_command_of(c, COMMAND_SHORTEN);
 
     if (is_idle ? c->ttl_s < IDLE_GRACE_MIN_S : c->terms.until_s == 0) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_INVALID_ARGUMENT,
                              "the time is out of bounds");
     } else if (!r->tenure.reserved || (is_idle && r->state == VM_BOOKED)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_FAILED_PRECONDITION,
                              "only a reservation that has started can be shortened");
     } else {
         command.shorten.end_s = is_idle ? 0 : c->terms.until_s;
@@ -177,7 +177,7 @@ static void renew(struct owner *o, const struct owner_call *c, uint32_t slot, st
     if (slice_lease_end(o->state, r, owner_slice_now(o, now), c->terms.lease_s) <
         r->ends_ms + RENEWAL_GAIN_MIN_MS) {
         const uint64_t left_ms = owner_lease_left_ms(r, slice_ms);
-        owner_answer_record(o, c->ticket, c->kind, slot, true)->left_ms = left_ms;
+        owner_answer_record(o, c->cookie, c->kind, slot, true)->left_ms = left_ms;
     } else {
         command.ttl_s = c->terms.lease_s;
         o->renewals_due_ms = gather_until_ms(o, r, c->terms.lease_s, now);
@@ -193,25 +193,25 @@ void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct own
     const uint32_t time_s = renews ? c->terms.lease_s : c->ttl_s;
 
     if (slot == SLICE_NONE) {
-        (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
+        (void)owner_answer_new(o, c->cookie, c->kind, OWNER_NOT_FOUND);
     } else if (time_s == 0 || (renews && time_s > FLY_LEASE_MAX_S)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_INVALID_ARGUMENT,
                              "the time is out of bounds");
     } else if (workload_given(&r->workload)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_FAILED_PRECONDITION,
                              "this VM runs a program, whose time to live is fixed at its launch");
     } else if (r->state == VM_DESTROYED || r->tenure.revoked_by[0] != '\0') {
-        (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+        (void)owner_answer_record(o, c->cookie, c->kind, slot, true);
     } else if (!renews && c->shortens != SHORTENS_NOT) {
         shorten(o, c, r);
     } else if (!renews && r->state == VM_BOOKED) {
-        owner_refuse_booked(o, c->ticket, slot);
+        owner_refuse_booked(o, c->cookie, slot);
     } else if (!renews && c->terms.until_s == IDLE_FORMER_END_S) {
         restore(o, c, r, now);
     } else if (!renews) {
         extend(o, c, r, now);
     } else if (!r->tenure.held) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION, OWNER_NOT_HELD);
+        owner_answer_refused(o, c->cookie, c->kind, FLY_FAILED_PRECONDITION, OWNER_NOT_HELD);
     } else {
         renew(o, c, slot, now);
     }

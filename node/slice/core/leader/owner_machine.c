@@ -29,7 +29,7 @@ static bool reserve_loss(struct owner *o, const struct owner_call *c, uint32_t s
     };
     if (out->millicores > book_millicores_free(&o->book, o->state, slot) ||
         out->memory_bytes > book_memory_free(&o->book, o->state, slot)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_FAILED_PRECONDITION,
                              "the machine has VMs that would not fit");
         return false;
     }
@@ -91,9 +91,9 @@ static void add_machine(struct owner *o, const struct owner_call *c)
     const struct command add = machine_command(o, c, COMMAND_MACHINE_ADD);
     struct command cordon = owner_command_of(c, COMMAND_MACHINE_CORDON);
 
-    memcpy(cordon.subject, c->by, sizeof cordon.subject); /* a claim's cordon has no author */
+    memcpy(cordon.subject, c->by, sizeof cordon.subject); /* a bid's cordon has no author */
     if (o->book.flights_max - o->book.flight_count < 1U + equips + cleans + cordons) {
-        owner_answer_refused(o, c->ticket, c->kind,
+        owner_answer_refused(o, c->cookie, c->kind,
                              o->book.flight_count == o->book.flights_max ? FLY_RESOURCE_EXHAUSTED
                                                                          : FLY_UNAVAILABLE,
                              "too many calls are in progress on this slice owner");
@@ -129,18 +129,18 @@ void owner_call_machine(struct owner *o, const struct owner_call *c)
     struct reserve reserve = {.machine = 0};
 
     if (c->details != NULL && !machine_details_ok(c->details)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_INVALID_ARGUMENT,
                              "the machine's labels or address are not printable");
         return;
     }
     /* Without its labels, the machine would serve everybody. */
     if (c->details != NULL && labels_have_teams(c->details->labels) &&
         !owner_stores_conditions(o)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
+        owner_answer_refused(o, c->cookie, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
         return;
     }
     if (c->note != NULL && !note_ok(c->note)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_INVALID_ARGUMENT,
                              "the reason is not one line of text");
         return;
     }
@@ -157,9 +157,9 @@ void owner_call_machine(struct owner *o, const struct owner_call *c)
     if (c->machine_change != OWNER_MACHINE_RESIZE && c->machine_change != OWNER_MACHINE_REMOVE) {
         (void)owner_propose(o, c, &change, NULL);
     } else if (slot == SLICE_NONE) {
-        (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
+        (void)owner_answer_new(o, c->cookie, c->kind, OWNER_NOT_FOUND);
     } else if (machine_changes(o, c->name)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_ABORTED,
+        owner_answer_refused(o, c->cookie, c->kind, FLY_ABORTED,
                              "another change to this machine is in progress");
     } else if (reserve_loss(o, c, slot, &reserve)) {
         (void)owner_propose(o, c, &change, &reserve);
@@ -171,22 +171,22 @@ void owner_answer_machine(struct owner *o, const struct waiter *w, enum slice_co
     switch (code) {
     case SLICE_OK:
     case SLICE_REPLAYED:
-        (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK);
+        (void)owner_answer_new(o, w->cookie, w->kind, OWNER_DONE_OK);
         return;
     case SLICE_NOT_FOUND:
-        (void)owner_answer_new(o, w->ticket, w->kind, OWNER_NOT_FOUND);
+        (void)owner_answer_new(o, w->cookie, w->kind, OWNER_NOT_FOUND);
         return;
     case SLICE_EXISTS:
         owner_answer_refused(
-            o, w->ticket, w->kind, FLY_ALREADY_EXISTS,
+            o, w->cookie, w->kind, FLY_ALREADY_EXISTS,
             "a machine with this name already exists with a different size or region");
         return;
     case SLICE_IN_USE:
-        owner_answer_refused(o, w->ticket, w->kind, FLY_FAILED_PRECONDITION,
+        owner_answer_refused(o, w->cookie, w->kind, FLY_FAILED_PRECONDITION,
                              "the machine has VMs that would not fit");
         return;
     case SLICE_TABLE_FULL:
-        owner_answer_refused(o, w->ticket, w->kind, FLY_RESOURCE_EXHAUSTED,
+        owner_answer_refused(o, w->cookie, w->kind, FLY_RESOURCE_EXHAUSTED,
                              "the slice has no capacity for another machine");
         return;
     case SLICE_BOUND:
@@ -198,7 +198,7 @@ void owner_answer_machine(struct owner *o, const struct waiter *w, enum slice_co
     case SLICE_NO_ROOM:
     case SLICE_STALE:
     default:
-        owner_answer_refused(o, w->ticket, w->kind, FLY_INVALID_ARGUMENT,
+        owner_answer_refused(o, w->cookie, w->kind, FLY_INVALID_ARGUMENT,
                              "the machine's name, region or size is out of bounds");
     }
 }

@@ -33,7 +33,7 @@ struct owner {
     struct desk desk;         /* the slice's queues */
     struct ending ending;     /* VMs whose time is up some day */
     int64_t ending_due_ms;    /* boot clock */
-    struct ending lapses;     /* machines whose cleaning is claimed or paused */
+    struct ending lapses;     /* machines whose cleaning is leased or paused */
     int64_t lapses_due_ms;    /* boot clock */
     int64_t calendars_due_ms; /* boot clock */
     uint32_t next_calendar;   /* the machine at which a look at them goes on */
@@ -102,13 +102,13 @@ struct placing_verdict owner_judge_booking(const struct owner *o, uint32_t slot,
                                            const struct placing_spec *spec, struct slice_now now,
                                            int64_t end_ms);
 /* Refuses an extension of the VM in `slot`, which is a booking or would run into one. */
-void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot);
+void owner_refuse_booked(struct owner *o, uint64_t cookie, uint32_t slot);
 void owner_booking_tick(struct owner *o, struct owner_now now);
 int64_t owner_booking_deadline(const struct owner *o);
 
 /* owner_access.c. ACCESS; the log has refused one for the VM in `slot`. */
 void owner_call_access(struct owner *o, const struct owner_call *c);
-void owner_refuse_access(struct owner *o, uint64_t ticket, const struct command *c, uint32_t slot);
+void owner_refuse_access(struct owner *o, uint64_t cookie, const struct command *c, uint32_t slot);
 /* The machine that a launch with a predecessor names, if it may have it; or SLICE_NONE. */
 uint32_t owner_choose_successor(const struct owner *o, const struct owner_call *c);
 
@@ -128,7 +128,7 @@ void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct own
 /* Whether only renewals wait for the log, and may wait longer. */
 bool owner_gathers_renewals(const struct owner *o, int64_t boot_ms);
 /* The log has refused this PROLONG of the VM in `slot` as too long. */
-void owner_refuse_prolong(struct owner *o, uint64_t ticket, const struct command *c, uint32_t slot);
+void owner_refuse_prolong(struct owner *o, uint64_t cookie, const struct command *c, uint32_t slot);
 /* owner_answer.c. For how long the holder of this VM may go on. */
 uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
 
@@ -150,13 +150,13 @@ void owner_labels_applied(struct owner *o);
 uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c);
 
 /* Room for one answer; both marks go back to 0 when all were taken. */
-struct owner_answer *owner_answer_new(struct owner *o, uint64_t ticket, enum owner_call_kind kind,
+struct owner_answer *owner_answer_new(struct owner *o, uint64_t cookie, enum owner_call_kind kind,
                                       enum owner_code code);
-void owner_answer_refused(struct owner *o, uint64_t ticket, enum owner_call_kind kind,
+void owner_answer_refused(struct owner *o, uint64_t cookie, enum owner_call_kind kind,
                           enum fly_status status, const char *text);
 /* Answers with what a record says: its VM, where it is bound, that it was cancelled. Whoever
  * launched several VMs puts into `more` how many there may be behind the first. */
-struct owner_answer *owner_answer_record(struct owner *o, uint64_t ticket,
+struct owner_answer *owner_answer_record(struct owner *o, uint64_t cookie,
                                          enum owner_call_kind kind, uint32_t slot, bool replayed);
 /* The command that a call asks for, without what only the leader can fill in. */
 struct command owner_command_of(const struct owner_call *c, enum command_type type);

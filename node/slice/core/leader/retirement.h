@@ -39,7 +39,7 @@ struct retirement_view {
 /* For a leader that stands in, about every second. True: the slice is spent. */
 bool retirement_review(struct owner *o, struct retirement_view view, struct owner_now now);
 enum retirement_intake retirement_intake(const struct owner *o);
-/* Whether a change is on its way to the log, or a hold may still become one. */
+/* Whether a change is on its way to the log, or an earmark may still become one. */
 bool retirement_is_busy(const struct owner *o);
 
 #endif

@@ -34,7 +34,7 @@ enum {
     STANDING_MEMBERS_MAX = 256, /* more are not asked */
     STANDING_WAIT_MS = 3000,
     STANDING_ALONE_MS = 10000,
-    STANDING_STEP_MS = 500,  /* no turn counts for more: a process that was stopped did not wait */
+    STANDING_STEP_MS = 500,  /* no tick counts for more: a process that was stopped did not wait */
     STANDING_AGAIN_MS = 250, /* pause before a member is asked again; doubles */
     STANDING_AGAIN_MAX_MS = 30000,
     STANDING_LOSSES_MAX = 4,

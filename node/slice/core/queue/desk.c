@@ -71,7 +71,7 @@ static bool ended(const struct work_job *job)
 void desk_call(struct desk *d, const struct desk_call *call, int64_t boot_ms)
 {
     const struct work_command *c = &call->command;
-    struct desk_waiter w = {.ticket = call->ticket, .until_ms = boot_ms + call->wait_ms};
+    struct desk_waiter w = {.cookie = call->cookie, .until_ms = boot_ms + call->wait_ms};
 
     FLY_CHECK(d->leading && d->jobs_max > 0);
     if (call->waits_end) {
@@ -82,7 +82,7 @@ void desk_call(struct desk *d, const struct desk_call *call, int64_t boot_ms)
         w.number = c->number;
         if (call->wait_ms <= 0 || slot == UINT32_MAX || ended(work_job_at(d->work, slot)) ||
             !desk_waiter_add(d, &w)) {
-            desk_answer_put(d, call->ticket, &r, 0);
+            desk_answer_put(d, call->cookie, &r, 0);
         }
     } else if (c->type == WORK_LEASE) {
         memcpy(w.queue, c->queue, sizeof w.queue);
@@ -90,7 +90,7 @@ void desk_call(struct desk *d, const struct desk_call *call, int64_t boot_ms)
         w.lease_ms = c->ms;
         const uint32_t queue = work_queue_find(d->work, c->queue);
         if (!desk_waiter_add(d, &w)) {
-            desk_refuse(d, call->ticket, WORK_REFUSED);
+            desk_refuse(d, call->cookie, WORK_REFUSED);
         } else if (queue != UINT32_MAX) {
             desk_feed(d, queue);
         }
@@ -98,8 +98,8 @@ void desk_call(struct desk *d, const struct desk_call *call, int64_t boot_ms)
         if (c->type == WORK_PUT || c->type == WORK_PLAN || c->type == WORK_SET) {
             bound(d);
         }
-        if (desk_propose(d, c, call->ticket) == NULL) {
-            desk_refuse(d, call->ticket, WORK_REFUSED);
+        if (desk_propose(d, c, call->cookie) == NULL) {
+            desk_refuse(d, call->cookie, WORK_REFUSED);
         }
     }
 }
@@ -206,7 +206,7 @@ static void land_lease(struct desk *d, const struct desk_flight *f, const struct
     }
     struct desk_waiter *w = &d->waiters[f->waiter - 1];
     if (r->code == WORK_OK) {
-        desk_answer_put(d, f->ticket, r, f->lease);
+        desk_answer_put(d, f->cookie, r, f->lease);
         desk_waiter_drop(d, f->waiter - 1);
         return;
     }
@@ -221,7 +221,7 @@ static void land(struct desk *d, const struct work_result *r)
     if (f.type == WORK_LEASE) {
         land_lease(d, &f, r);
     } else {
-        desk_answer_put(d, f.ticket, r, 0);
+        desk_answer_put(d, f.cookie, r, 0);
     }
 }
 
@@ -265,7 +265,7 @@ void desk_refused(struct desk *d, uint64_t batch)
         if (f->type == WORK_LEASE) {
             land_lease(d, f, &refused);
         } else {
-            desk_answer_put(d, f->ticket, &refused, 0);
+            desk_answer_put(d, f->cookie, &refused, 0);
         }
     }
     for (uint32_t at = d->sent; at != d->end; at++) {
@@ -280,7 +280,7 @@ void desk_forget(struct desk *d)
     d->turn++;
     for (uint32_t at = d->first; at != d->end; at++) {
         struct desk_flight *f = desk_flight_at(d, at);
-        f->ticket = 0;
+        f->cookie = 0;
         f->waiter = 0;
         if (f->batch == 0 && f->type == WORK_LEASE) {
             d->leasing[f->queue]--;

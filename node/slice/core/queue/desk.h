@@ -26,7 +26,7 @@ enum {
 };
 
 struct desk_call {
-    uint64_t ticket; /* 0: nobody waits for the answer */
+    uint64_t cookie; /* 0: nobody waits for the answer */
     /* As the log is to have it; or LEASE, for which the desk waits, or … */
     struct work_command command;
     bool waits_end; /* … none: the end of job `command.number` */
@@ -34,7 +34,7 @@ struct desk_call {
 };
 
 struct desk_answer {
-    uint64_t ticket;
+    uint64_t cookie;
     enum work_code code; /* EMPTY: it waited in vain; OK for one that waited for an end: it came, or
                           * the time is up */
     uint32_t slot;       /* of the job; UINT32_MAX: none */
@@ -43,7 +43,7 @@ struct desk_answer {
 };
 
 struct desk_flight {
-    uint64_t ticket; /* 0: nobody waits */
+    uint64_t cookie; /* 0: nobody waits */
     uint64_t batch;  /* 0: in no entry yet */
     uint64_t lease;
     uint32_t waiter; /* of a LEASE, + 1 */
@@ -52,7 +52,7 @@ struct desk_flight {
 };
 
 struct desk_waiter {
-    uint64_t ticket; /* 0: free */
+    uint64_t cookie; /* 0: free */
     uint64_t number; /* 0: it waits for a job of … */
     char queue[WORK_NAME_SIZE];
     char worker[WORK_NAME_SIZE];

@@ -8,21 +8,21 @@
 
 /* --- answers --- */
 
-void desk_answer_put(struct desk *d, uint64_t ticket, const struct work_result *r, uint64_t lease)
+void desk_answer_put(struct desk *d, uint64_t cookie, const struct work_result *r, uint64_t lease)
 {
-    if (ticket == 0) {
+    if (cookie == 0) {
         return;
     }
     FLY_CHECK(d->answer_end - d->answer_first < DESK_ANSWERS_MAX);
     d->answers[d->answer_end++ % DESK_ANSWERS_MAX] = (struct desk_answer){
-        .ticket = ticket, .code = r->code, .slot = r->slot, .number = r->number, .lease = lease};
+        .cookie = cookie, .code = r->code, .slot = r->slot, .number = r->number, .lease = lease};
 }
 
-void desk_refuse(struct desk *d, uint64_t ticket, enum work_code code)
+void desk_refuse(struct desk *d, uint64_t cookie, enum work_code code)
 {
     const struct work_result r = {.code = code, .slot = UINT32_MAX};
 
-    desk_answer_put(d, ticket, &r, 0);
+    desk_answer_put(d, cookie, &r, 0);
 }
 
 bool desk_next_answer(struct desk *d, struct desk_answer *out)
@@ -44,7 +44,7 @@ struct desk_flight *desk_flight_at(struct desk *d, uint32_t at)
 }
 
 /* NULL: too many are under way. */
-struct desk_flight *desk_propose(struct desk *d, const struct work_command *c, uint64_t ticket)
+struct desk_flight *desk_propose(struct desk *d, const struct work_command *c, uint64_t cookie)
 {
     if (d->first == d->end) { /* the ring starts again, so that it touches few pages */
         d->first = 0;
@@ -66,7 +66,7 @@ struct desk_flight *desk_propose(struct desk *d, const struct work_command *c, u
     work_command_put(&w, c);
     d->bytes_to += (uint32_t)w.size;
     struct desk_flight *f = desk_flight_at(d, d->end++);
-    *f = (struct desk_flight){.ticket = ticket, .lease = c->lease, .type = (uint8_t)c->type};
+    *f = (struct desk_flight){.cookie = cookie, .lease = c->lease, .type = (uint8_t)c->type};
     return f;
 }
 

@@ -9,12 +9,12 @@
 
 enum { DESK_ANSWERS_MAX = DESK_FLIGHTS_MAX + DESK_WAITERS_MAX + 1 };
 
-/* desk_flight.c. Nothing happens without a ticket. */
-void desk_answer_put(struct desk *d, uint64_t ticket, const struct work_result *r, uint64_t lease);
-void desk_refuse(struct desk *d, uint64_t ticket, enum work_code code);
+/* desk_flight.c. Nothing happens without a cookie. */
+void desk_answer_put(struct desk *d, uint64_t cookie, const struct work_result *r, uint64_t lease);
+void desk_refuse(struct desk *d, uint64_t cookie, enum work_code code);
 struct desk_flight *desk_flight_at(struct desk *d, uint32_t at);
 /* A command for the next entry. NULL: too many are under way. */
-struct desk_flight *desk_propose(struct desk *d, const struct work_command *c, uint64_t ticket);
+struct desk_flight *desk_propose(struct desk *d, const struct work_command *c, uint64_t cookie);
 
 /* desk_wait.c. False: there is no room. */
 bool desk_waiter_add(struct desk *d, const struct desk_waiter *waiter);

@@ -80,7 +80,7 @@ void desk_feed(struct desk *d, uint32_t queue)
         }
         memcpy(c.queue, q->name, sizeof c.queue);
         memcpy(c.who, w->worker, sizeof c.who);
-        struct desk_flight *f = desk_propose(d, &c, w->ticket);
+        struct desk_flight *f = desk_propose(d, &c, w->cookie);
         if (f == NULL) {
             return;
         }
@@ -100,7 +100,7 @@ void desk_tell_end(struct desk *d, uint32_t slot, uint64_t number)
     for (uint32_t at = d->groups[number % DESK_GROUPS].head; at != 0; at = next) {
         next = d->waiters[at - 1].next;
         if (d->waiters[at - 1].number == number) {
-            desk_answer_put(d, d->waiters[at - 1].ticket, &r, 0);
+            desk_answer_put(d, d->waiters[at - 1].cookie, &r, 0);
             desk_waiter_drop(d, at - 1);
         }
     }
@@ -114,7 +114,7 @@ void desk_expire(struct desk *d, int64_t boot_ms)
     d->waiters_due_ms = INT64_MAX;
     for (uint32_t at = 0; at < d->waiters_used; at++) {
         const struct desk_waiter w = d->waiters[at];
-        if (w.ticket == 0 || w.asked) {
+        if (w.cookie == 0 || w.asked) {
             continue; /* a lease on its way is not left lying */
         }
         if (w.until_ms > boot_ms) {
@@ -125,9 +125,9 @@ void desk_expire(struct desk *d, int64_t boot_ms)
         if (w.number != 0) {
             const struct work_result r = {
                 .code = WORK_OK, .slot = work_find(d->work, w.number), .number = w.number};
-            desk_answer_put(d, w.ticket, &r, 0);
+            desk_answer_put(d, w.cookie, &r, 0);
         } else {
-            desk_refuse(d, w.ticket, WORK_EMPTY);
+            desk_refuse(d, w.cookie, WORK_EMPTY);
         }
     }
 }

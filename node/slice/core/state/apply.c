@@ -74,8 +74,8 @@ static void purge(struct slice_state *s)
     }
 }
 
-/* What an existing record says to a LAUNCH, BIND or CANCEL; SLICE_OK: it is bound to the hold that
- * `replaces` proves dead, go on. */
+/* What an existing record says to a LAUNCH, BIND or CANCEL; SLICE_OK: it is bound to the earmark
+ * that `replaces` proves dead, go on. */
 static enum slice_code judge_record(const struct slice_record *r, const struct command *c)
 {
     if (c->type != COMMAND_CANCEL && r->kind != RECORD_CANCELLED &&
@@ -90,7 +90,7 @@ static enum slice_code judge_record(const struct slice_record *r, const struct c
     case RECORD_CANCELLED:
         return SLICE_CANCELLED;
     case RECORD_BOUND:
-        return hold_equal(&r->hold, &c->replaces) ? SLICE_OK : SLICE_BOUND;
+        return earmark_equal(&r->earmark, &c->replaces) ? SLICE_OK : SLICE_BOUND;
     case RECORD_FREE:
     default:
         FLY_UNREACHABLE();
@@ -113,7 +113,7 @@ static enum slice_code judge_key(struct step *t, const struct command *c, uint32
 }
 
 /* The key's record to fill, made when there is none; SLICE_NONE: the table is full. */
-static uint32_t claim_record(struct step *t, const struct command *c, uint32_t slot)
+static uint32_t ensure_record(struct step *t, const struct command *c, uint32_t slot)
 {
     if (slot == SLICE_NONE && state_has_room(t->s)) {
         slot = state_record_add(t->s, c->subject, &c->key);
@@ -246,7 +246,7 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
         return code;
     }
     if (totals(t)->vms_created == VMID_NUMBER_MAX ||
-        (slot = claim_record(t, c, slot)) == SLICE_NONE) {
+        (slot = ensure_record(t, c, slot)) == SLICE_NONE) {
         return SLICE_TABLE_FULL;
     }
     if (c->terms.predecessor != 0) {
@@ -265,20 +265,20 @@ static enum slice_code apply_bind(struct step *t, const struct command *c)
     uint32_t slot = SLICE_NONE;
     enum slice_code code = judge_key(t, c, &slot);
 
-    if (code == SLICE_BOUND && hold_equal(&slice_record_at(t->s, slot)->hold, &c->hold)) {
+    if (code == SLICE_BOUND && earmark_equal(&slice_record_at(t->s, slot)->earmark, &c->earmark)) {
         return SLICE_REPLAYED;
     }
     if (code != SLICE_OK) {
         return code;
     }
-    slot = claim_record(t, c, slot);
+    slot = ensure_record(t, c, slot);
     if (slot == SLICE_NONE) {
         return SLICE_TABLE_FULL;
     }
     struct slice_record *r = state_record_write(t->s, slot);
     r->kind = RECORD_BOUND;
     r->digest = c->digest;
-    r->hold = c->hold;
+    r->earmark = c->earmark;
     r->generation++;
     r->created_ms = totals(t)->slice_ms;
     return SLICE_OK;
@@ -293,7 +293,7 @@ static enum slice_code apply_done(struct step *t, const struct command *c)
     if (r->kind == RECORD_DONE && r->vm == c->vm) {
         return SLICE_REPLAYED;
     }
-    if (r->kind != RECORD_BOUND || !hold_equal(&r->hold, &c->hold)) {
+    if (r->kind != RECORD_BOUND || !earmark_equal(&r->earmark, &c->earmark)) {
         return SLICE_NOT_FOUND;
     }
     struct slice_record *w = state_record_write(t->s, slot);
@@ -316,7 +316,7 @@ static enum slice_code apply_cancel(struct step *t, const struct command *c)
     if (code != SLICE_OK) {
         return code;
     }
-    slot = claim_record(t, c, slot);
+    slot = ensure_record(t, c, slot);
     if (slot == SLICE_NONE) {
         return SLICE_TABLE_FULL;
     }

@@ -1,8 +1,8 @@
 /*
  * apply_care - the second step of a reservation's end, and the results of checks (cleanings.h).
  *
- * A cleaner relies on its claim as a holder relies on a lease. Nothing here therefore frees what a
- * claim covers before that claim has ended.
+ * A cleaner relies on its lease as a held command does. Nothing here therefore frees what a
+ * lease covers before that lease has ended.
  */
 #include <string.h>
 
@@ -24,10 +24,10 @@ static void forget_failures(struct slice_care *care)
     memset(care->output, 0, sizeof care->output);
 }
 
-/* Ends a pause, but no claim. */
+/* Ends a pause, but no lease. */
 static void offer_next(struct slice_care *care, const struct slice_machine *m)
 {
-    if (care->claim == 0) {
+    if (care->lease == 0) {
         care->phase = m->cleanings > 0 ? CARE_WAITING : CARE_IDLE;
         care->until_ms = 0;
     }
@@ -140,17 +140,17 @@ static void fail(struct step *t, uint32_t slot, const char *output)
 }
 
 /* Also ends a pause. */
-static enum care_change end_claim(struct step *t, uint32_t slot, const struct care_step *step)
+static enum care_change end_lease(struct step *t, uint32_t slot, const struct care_step *step)
 {
-    const bool is_current = slice_claimed_cleaning(t->s, slot) != NULL;
+    const bool is_current = slice_leased_cleaning(t->s, slot) != NULL;
     struct slice_care *care = state_care_write(t->s, slot);
     const bool is_declared = care->phase == CARE_STOPPING;
     const bool is_clean = step->action == CARE_SUCCEED || step->action == CARE_LEAVE_DOWN;
-    const bool was_whole = care->claimed_whole;
+    const bool was_whole = care->leased_whole;
 
-    care->claim = 0;
-    care->claimed_vm = 0;
-    care->claimed_whole = false;
+    care->lease = 0;
+    care->leased_vm = 0;
+    care->leased_whole = false;
     if (is_current && !is_declared && step->action == CARE_FAIL) {
         fail(t, slot, step->output);
         return CARE_CHANGE_FAILED;
@@ -168,21 +168,21 @@ static enum care_change end_claim(struct step *t, uint32_t slot, const struct ca
     return is_declared ? CARE_CHANGE_DECLARED : CARE_CHANGE_CLEANED;
 }
 
-/* What a claim covers stays closed, and is freed when that claim ends. */
+/* What a lease covers stays closed, and is freed when that lease ends. */
 static void declare(struct step *t, uint32_t slot)
 {
     struct slice_machine *m = state_machine_write(t->s, slot);
     struct slice_care *care = state_care_write(t->s, slot);
 
-    if (machine_cleans_whole(m) && care->claim != 0) {
-        care->claimed_whole = true;
-        care->claimed_vm = care->last.vm;
+    if (machine_cleans_whole(m) && care->lease != 0) {
+        care->leased_whole = true;
+        care->leased_vm = care->last.vm;
     } else if (machine_cleans_whole(m)) {
         complete(t, slot);
-    } else if (care->claim != 0) {
-        const struct cleaning claimed = state_share_pop(t->s, slot);
+    } else if (care->lease != 0) {
+        const struct cleaning leased = state_share_pop(t->s, slot);
         drop_shares(t->s, slot);
-        FLY_CHECK(state_share_add(t->s, slot, &claimed));
+        FLY_CHECK(state_share_add(t->s, slot, &leased));
     } else {
         drop_shares(t->s, slot);
     }
@@ -194,18 +194,18 @@ static void declare(struct step *t, uint32_t slot)
     offer_next(care, m);
 }
 
-/* Returns whether the claim is new. */
-static bool claim(struct step *t, uint32_t slot, const struct care_step *step)
+/* Returns whether the lease is new. */
+static bool lease(struct step *t, uint32_t slot, const struct care_step *step)
 {
     struct slice_care *care = state_care_write(t->s, slot);
     const int64_t until_ms = now_of(t) + (int64_t)step->seconds * 1000;
-    const bool is_new = care->claim == 0;
+    const bool is_new = care->lease == 0;
 
     if (is_new) {
         care->phase = CARE_RUNNING;
-        care->claim = step->claim;
-        care->claimed_vm = slice_next_cleaning(t->s, slot)->vm;
-        care->claimed_whole = machine_cleans_whole(slice_machine_at(t->s, slot));
+        care->lease = step->lease;
+        care->leased_vm = slice_next_cleaning(t->s, slot)->vm;
+        care->leased_whole = machine_cleans_whole(slice_machine_at(t->s, slot));
     }
     care->until_ms = until_ms > care->until_ms ? until_ms : care->until_ms;
     return is_new;
@@ -243,9 +243,9 @@ static enum care_change change(struct step *t, uint32_t slot, const struct care_
     case CARE_SET_TIME:
         state_machine_write(t->s, slot)->clean_s = step->seconds;
         return 0;
-    case CARE_CLAIM:
+    case CARE_LEASE:
     case CARE_RENEW:
-        return claim(t, slot, step) ? CARE_CHANGE_CLAIMED : 0;
+        return lease(t, slot, step) ? CARE_CHANGE_CLAIMED : 0;
     case CARE_DECLARE:
         declare(t, slot);
         return CARE_CHANGE_DECLARED;
@@ -265,7 +265,7 @@ static enum care_change change(struct step *t, uint32_t slot, const struct care_
     case CARE_LEAVE_DOWN:
     case CARE_LAPSE:
     default:
-        return end_claim(t, slot, step);
+        return end_lease(t, slot, step);
     }
 }
 
@@ -295,7 +295,7 @@ enum slice_code apply_care(struct step *t, const struct command *c)
 void apply_lead_cares(struct step *t)
 {
     for (uint32_t slot = 0; t->s->core.totals.tending && slot < slice_machine_slots(t->s); slot++) {
-        if (slice_care_at(t->s, slot)->claim != 0) {
+        if (slice_care_at(t->s, slot)->lease != 0) {
             state_care_write(t->s, slot)->until_ms += now_of(t) - t->before_slice_ms;
         }
     }

@@ -40,7 +40,7 @@ enum slice_code apply_care(struct step *t, const struct command *c);
 void apply_care_after(struct step *t, const struct slice_record *r);
 /* A maintenance takes a machine from its failed cleaning, which is due again afterwards. */
 void apply_care_postpone(struct step *t, uint32_t slot);
-/* Like apply_lead_lifetimes, for the claims of cleanings. */
+/* Like apply_lead_lifetimes, for the leases of cleanings. */
 void apply_lead_cares(struct step *t);
 /* apply_record.c. The key's last life begins. */
 void apply_last_life(struct step *t, uint32_t slot);

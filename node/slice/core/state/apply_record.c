@@ -11,7 +11,7 @@ struct slice_record *apply_create_vm(struct step *t, const struct command *c, ui
     struct slice_record *r = state_record_write(t->s, slot);
     r->kind = RECORD_VM;
     r->digest = c->digest;
-    r->hold = c->hold;
+    r->earmark = c->earmark;
     r->number = ++t->s->core.totals.vms_created;
     r->vm = vmid_make(t->s->core.totals.tag, r->number);
     if (c->name[0] != '\0') {

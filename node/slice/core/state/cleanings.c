@@ -35,26 +35,26 @@ const struct cleaning *slice_next_cleaning(const struct slice_state *s, uint32_t
     return care->first_share != 0 ? chunks_at(&s->shares, care->first_share - 1) : NULL;
 }
 
-/* A claimed share stays the first one until its claim ends. */
-const struct cleaning *slice_claimed_cleaning(const struct slice_state *s, uint32_t machine)
+/* A leased share stays the first one until its lease ends. */
+const struct cleaning *slice_leased_cleaning(const struct slice_state *s, uint32_t machine)
 {
     const struct slice_care *care = slice_care_at(s, machine);
     const struct cleaning *next = slice_next_cleaning(s, machine);
 
-    return care->claim != 0 && next != NULL && next->vm == care->claimed_vm &&
-                   care->claimed_whole == machine_cleans_whole(slice_machine_at(s, machine))
+    return care->lease != 0 && next != NULL && next->vm == care->leased_vm &&
+                   care->leased_whole == machine_cleans_whole(slice_machine_at(s, machine))
                ? next
                : NULL;
 }
 
-uint64_t slice_claim_left_ms(const struct slice_state *s, uint32_t machine, uint64_t claim,
+uint64_t slice_lease_left_ms(const struct slice_state *s, uint32_t machine, uint64_t lease,
                              uint32_t lease_s)
 {
     const struct slice_care *care = slice_care_at(s, machine);
     const int64_t left_ms = care->until_ms - s->core.totals.slice_ms;
     const int64_t lease_ms = (int64_t)lease_s * 1000;
 
-    if (care->claim != claim || care->phase != CARE_RUNNING || left_ms <= 0) {
+    if (care->lease != lease || care->phase != CARE_RUNNING || left_ms <= 0) {
         return 0;
     }
     return (uint64_t)(left_ms < lease_ms ? left_ms : lease_ms);
@@ -87,20 +87,20 @@ bool slice_care_moves(const struct slice_state *s, uint32_t machine, const struc
 {
     const struct slice_machine *m = slice_machine_at(s, machine);
     const struct slice_care *care = slice_care_at(s, machine);
-    const bool is_claimant = care->claim != 0 && care->claim == step->claim;
+    const bool is_lessee = care->lease != 0 && care->lease == step->lease;
 
     switch (step->action) {
     case CARE_SET_TIME:
         return m->clean_s != step->seconds;
-    case CARE_CLAIM:
-        return care->phase == CARE_WAITING || (is_claimant && care->phase == CARE_RUNNING);
+    case CARE_LEASE:
+        return care->phase == CARE_WAITING || (is_lessee && care->phase == CARE_RUNNING);
     case CARE_RENEW:
-        return is_claimant && care->phase == CARE_RUNNING;
+        return is_lessee && care->phase == CARE_RUNNING;
     case CARE_SUCCEED:
     case CARE_FAIL:
     case CARE_GIVE_UP:
     case CARE_LEAVE_DOWN:
-        return is_claimant;
+        return is_lessee;
     case CARE_LAPSE:
         return care->until_ms != 0;
     case CARE_DECLARE:
@@ -128,7 +128,8 @@ bool state_share_add(struct slice_state *s, uint32_t machine, const struct clean
     if (s->core.totals.share_cleanings == cleanings_max(s->core.totals.records_max) ||
         !machine_has_room(m, RESERVED(share)) ||
         (devices_given(&share->devices) &&
-         !(m->has_devices && devices_claim(state_devices_write(s, machine), &share->devices)))) {
+         !(m->has_devices &&
+           devices_take_exact(state_devices_write(s, machine), &share->devices)))) {
         return false;
     }
     const uint32_t link = s->free_share != 0 ? s->free_share : ++s->shares_used;

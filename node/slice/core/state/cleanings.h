@@ -4,7 +4,7 @@
  * A reservation's record ends as on any other machine. If the machine's row has `clean`, a cleaning
  * takes over the reservation's place in the same command, and counts in `vm_count` like a VM. A
  * cleaning of a share has that share's cores, memory and devices. When the last VM ends, one
- * cleaning of the whole machine replaces them all. A machine has one claim, so no two of its
+ * cleaning of the whole machine replaces them all. A machine has one lease, so no two of its
  * cleanings ever run at once. Pure.
  */
 #ifndef FLY_NODE_SLICE_CORE_STATE_CLEANINGS_H
@@ -32,10 +32,10 @@ struct slice_care {
     enum care_phase phase;
     uint32_t failures;
     int64_t since_ms; /* wall: it went down, or its whole cleaning became due */
-    int64_t until_ms; /* slice time at which the claim or the pause ends; else 0 */
-    uint64_t claim;   /* these three: while a cleaning runs or stops */
-    uint64_t claimed_vm;
-    bool claimed_whole;   /* false with a whole cleaning: that has replaced the claimed share */
+    int64_t until_ms; /* slice time at which the lease or the pause ends; else 0 */
+    uint64_t lease;   /* these three: while a cleaning runs or stops */
+    uint64_t leased_vm;
+    bool leased_whole;    /* false with a whole cleaning: that has replaced the leased share */
     uint32_t first_share; /* + 1 */
     char output[FLY_NOTE_SIZE];
     struct cleaning last; /* of a soiled machine; it describes the whole cleaning */
@@ -54,14 +54,14 @@ static inline bool slice_cleaning_is_stuck(const struct slice_state *s, uint32_t
     const struct slice_care *care = slice_care_at(s, machine);
 
     return machine_cleans_whole(slice_machine_at(s, machine)) && care->failures > 0 &&
-           care->claim == 0;
+           care->lease == 0;
 }
-/* The cleaning that a claim would get, and the one that is claimed; NULL: there is none. */
+/* The cleaning that a lease would get, and the one that is leased; NULL: there is none. */
 const struct cleaning *slice_next_cleaning(const struct slice_state *s, uint32_t machine);
-const struct cleaning *slice_claimed_cleaning(const struct slice_state *s, uint32_t machine);
-/* For how long the claimant may go on, once its claim or renewal was applied. It counts from when
+const struct cleaning *slice_leased_cleaning(const struct slice_state *s, uint32_t machine);
+/* For how long the lessee may go on, once its lease or renewal was applied. It counts from when
  * it sent that request, which was before the time of the last entry. */
-uint64_t slice_claim_left_ms(const struct slice_state *s, uint32_t machine, uint64_t claim,
+uint64_t slice_lease_left_ms(const struct slice_state *s, uint32_t machine, uint64_t lease,
                              uint32_t lease_s);
 void slice_machine_care(const struct slice_state *s, uint32_t machine, struct machine_care *out);
 /* Whether the step would change the machine, if time did not matter. */

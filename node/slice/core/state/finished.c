@@ -60,15 +60,15 @@ void finished_init(struct finished_ring *ring, void *memory, uint32_t max, uint3
     ring->tables = (uint16_t *)(void *)at;
 }
 
-/* Records are numbered as they came: that is their turn. */
-static uint32_t place_of(const struct finished_ring *ring, uint64_t turn)
+/* Records are numbered as they came: that is their serial number. */
+static uint32_t place_of(const struct finished_ring *ring, uint64_t serial)
 {
-    return (uint32_t)(turn % ring->max);
+    return (uint32_t)(serial % ring->max);
 }
 
-static uint32_t slot_of(const struct finished_ring *ring, uint64_t turn, uint32_t member)
+static uint32_t slot_of(const struct finished_ring *ring, uint64_t serial, uint32_t member)
 {
-    return ring->first_slot + place_of(ring, turn) * FINISHED_SERIES_MAX + member;
+    return ring->first_slot + place_of(ring, serial) * FINISHED_SERIES_MAX + member;
 }
 
 static uint16_t *table_of(const struct finished_ring *ring, uint64_t block)
@@ -174,14 +174,14 @@ static uint32_t find_in(const struct slice_state *s, uint64_t block, const char 
 
     for (uint32_t at = start_of(s, key); table[at] != 0;
          at = (at + 1) & (2 * ring->block_items - 1)) {
-        const uint64_t turn = block * ring->block_items + table[at] - 1;
-        if (turn < s->core.finished_first) {
+        const uint64_t serial = block * ring->block_items + table[at] - 1;
+        if (serial < s->core.finished_first) {
             continue;
         }
-        const struct finished *f = chunks_at(&ring->items, place_of(ring, turn));
+        const struct finished *f = chunks_at(&ring->items, place_of(ring, serial));
         const uint32_t member = member_of(f, key);
         if (member <= f->more && shared_is(&s->strings, f->subject, subject)) {
-            return slot_of(ring, turn, member);
+            return slot_of(ring, serial, member);
         }
     }
     return SLICE_NONE;

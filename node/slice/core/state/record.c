@@ -29,34 +29,34 @@ static void copy_string(const struct slice_state *s, uint32_t number, bool pictu
     out[string->size] = '\0';
 }
 
-/* --- the hold: a few leaders made them all --- */
+/* --- the earmark: a few leaders made them all --- */
 
-static uint32_t take_leader(struct slice_state *s, const struct hold_id *hold)
+static uint32_t take_leader(struct slice_state *s, const struct earmark_id *earmark)
 {
     uint8_t bytes[LEADER_SIZE];
 
-    if (hold->slice == 0 && hold->term == 0 && hold->boot == 0) {
+    if (earmark->slice == 0 && earmark->term == 0 && earmark->boot == 0) {
         return 0;
     }
-    fly_store_u32(bytes, hold->slice);
-    fly_store_u64(bytes + 4, hold->term);
-    fly_store_u64(bytes + 12, hold->boot);
+    fly_store_u32(bytes, earmark->slice);
+    fly_store_u64(bytes + 4, earmark->term);
+    fly_store_u64(bytes + 12, earmark->boot);
     return shared_take(&s->strings, bytes, sizeof bytes);
 }
 
-static struct hold_id open_hold(const struct slice_state *s, const struct packed_record *p,
-                                bool pictured)
+static struct earmark_id open_earmark(const struct slice_state *s, const struct packed_record *p,
+                                      bool pictured)
 {
-    const struct shared_string *leader = shared_at(&s->strings, p->hold_leader, pictured);
+    const struct shared_string *leader = shared_at(&s->strings, p->earmark_leader, pictured);
     const uint8_t *bytes = (const uint8_t *)leader->bytes;
 
     if (leader->size == 0) {
-        return (struct hold_id){.counter = p->hold_counter};
+        return (struct earmark_id){.counter = p->earmark_counter};
     }
-    return (struct hold_id){.slice = fly_load_u32(bytes),
-                            .term = fly_load_u64(bytes + 4),
-                            .boot = fly_load_u64(bytes + 12),
-                            .counter = p->hold_counter};
+    return (struct earmark_id){.slice = fly_load_u32(bytes),
+                               .term = fly_load_u64(bytes + 4),
+                               .boot = fly_load_u64(bytes + 12),
+                               .counter = p->earmark_counter};
 }
 
 /* --- where a VM is, or was: its machine may be gone --- */
@@ -496,7 +496,7 @@ void record_open(const struct slice_state *s, uint32_t slot, bool pictured,
     out->key = p->key;
     out->digest = p->digest;
     out->vm = p->vm;
-    out->hold = open_hold(s, p, pictured);
+    out->earmark = open_earmark(s, p, pictured);
     out->created_ms = (int64_t)p->created_ms;
     out->expires_ms = (int64_t)p->expires_ms;
     copy_string(s, p->subject, pictured, out->subject);
@@ -544,7 +544,7 @@ static struct held_strings held_by(const struct packed_record *p)
     bool gone = p->kind == RECORD_VM && p->state == VM_DESTROYED;
 
     return (struct held_strings){
-        .leader = p->hold_leader, .name = p->name, .place = gone ? p->machine : 0};
+        .leader = p->earmark_leader, .name = p->name, .place = gone ? p->machine : 0};
 }
 
 static void give_back(struct slice_state *s, const struct held_strings *held)
@@ -566,8 +566,8 @@ void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record
     count_use(s, slot, p, false);
     p->digest = r->digest;
     p->vm = r->vm;
-    p->hold_counter = r->hold.counter;
-    p->hold_leader = take_leader(s, &r->hold) & SHARED_MAX;
+    p->earmark_counter = r->earmark.counter;
+    p->earmark_leader = take_leader(s, &r->earmark) & SHARED_MAX;
     p->memory_bytes = vm ? r->memory_bytes : r->generation;
     p->seq = r->seq & LOW_48;
     p->created_ms = (uint64_t)r->created_ms & LOW_48;

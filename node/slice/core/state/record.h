@@ -25,7 +25,7 @@ struct packed_record {
     struct fly_key key;
     struct fly_digest digest;
     uint64_t vm;
-    uint64_t hold_counter;
+    uint64_t earmark_counter;
     uint64_t memory_bytes; /* BOUND, DONE, CANCELLED: the generation */
     uint64_t seq : 48;
     uint64_t created_ms : 48;
@@ -39,8 +39,8 @@ struct packed_record {
     uint32_t named : 2;
     uint32_t partial : 1; /* its packed_run has a reservation */
     uint32_t subject : 24;
-    uint32_t name : 24;        /* as its user gave it; behind a NUL its labels, if it has any */
-    uint32_t hold_leader : 24; /* slice, term and boot of the hold */
+    uint32_t name : 24;           /* as its user gave it; behind a NUL its labels, if it has any */
+    uint32_t earmark_leader : 24; /* slice, term and boot of the earmark */
 } __attribute__((packed));
 
 struct packed_tenure {

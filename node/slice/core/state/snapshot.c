@@ -386,7 +386,7 @@ static bool charge_machine(struct slice_state *s, const struct slice_record *r, 
     if (!machine_has_room(m, RESERVED(r)) || (r->tenure.whole && m->vm_count > 0) ||
         (devices_given(&r->tenure.devices) &&
          !(m->has_devices &&
-           devices_claim(state_devices_write(s, r->machine), &r->tenure.devices)))) {
+           devices_take_exact(state_devices_write(s, r->machine), &r->tenure.devices)))) {
         return false;
     }
     machine_charge(state_machine_write(s, r->machine), RESERVED(r));

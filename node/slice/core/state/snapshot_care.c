@@ -14,7 +14,7 @@ enum {
     FLAG_SOILED = 1 << 1,
     FLAG_SEALED = 1 << 2,
     FLAG_CLEANS_WHOLE = 1 << 3,
-    FLAG_CLAIMED_WHOLE = 1 << 4,
+    FLAG_LEASED_WHOLE = 1 << 4,
     FLAGS_END = 1 << 5,
     CLEANING_BYTES_MAX = 64 + FLY_SUBJECT_SIZE + FLY_NAME_SIZE + DEVICES_BYTES_MAX,
     CARE_BYTES_MAX = 64 + FLY_NOTE_SIZE + CLEANING_BYTES_MAX,
@@ -72,7 +72,7 @@ static void put_care(struct fly_writer *w, const struct slice_view *view,
     fly_put_u32(w, m->clean_s);
     fly_put_u8(w, (uint8_t)((m->down ? FLAG_DOWN : 0) | (m->soiled ? FLAG_SOILED : 0) |
                             (m->sealed ? FLAG_SEALED : 0) | (cleans_whole ? FLAG_CLEANS_WHOLE : 0) |
-                            (care->claimed_whole ? FLAG_CLAIMED_WHOLE : 0)));
+                            (care->leased_whole ? FLAG_LEASED_WHOLE : 0)));
     if (m->soiled) {
         put_cleaning(w, &care->last);
     }
@@ -87,8 +87,8 @@ static void put_care(struct fly_writer *w, const struct slice_view *view,
         fly_put_u32(w, care->failures);
         fly_put_u64(w, (uint64_t)care->since_ms);
         fly_put_u64(w, (uint64_t)care->until_ms);
-        fly_put_u64(w, care->claim);
-        fly_put_u64(w, care->claimed_vm);
+        fly_put_u64(w, care->lease);
+        fly_put_u64(w, care->leased_vm);
         fly_put_string8(w, care->output);
     }
 }
@@ -117,20 +117,20 @@ static bool get_progress(struct slice_state *s, struct fly_reader *r, uint32_t s
     care->failures = fly_get_u32(r);
     care->since_ms = (int64_t)fly_get_u64(r);
     care->until_ms = (int64_t)fly_get_u64(r);
-    care->claim = fly_get_u64(r);
-    care->claimed_vm = fly_get_u64(r);
+    care->lease = fly_get_u64(r);
+    care->leased_vm = fly_get_u64(r);
     fly_get_string8(r, care->output, sizeof care->output);
     if (r->failed || phase > CARE_STOPPING) {
         return false;
     }
     care->phase = (enum care_phase)phase;
-    const bool is_claimed = phase == CARE_RUNNING || phase == CARE_STOPPING;
-    const bool may_be_replaced = machine_cleans_whole(m) && !care->claimed_whole;
+    const bool is_leased = phase == CARE_RUNNING || phase == CARE_STOPPING;
+    const bool may_be_replaced = machine_cleans_whole(m) && !care->leased_whole;
     return note_ok(care->output) && is_time(care->since_ms) && care->until_ms >= 0 &&
            care->until_ms <= SLICE_TIME_END + CARE_LEASE_MAX_S * INT64_C(1000) &&
-           (phase == CARE_IDLE) == (m->cleanings == 0) && is_claimed == (care->claim != 0) &&
-           (care->until_ms != 0) == (is_claimed || phase == CARE_PAUSED) &&
-           (!is_claimed || may_be_replaced || slice_claimed_cleaning(s, slot) != NULL);
+           (phase == CARE_IDLE) == (m->cleanings == 0) && is_leased == (care->lease != 0) &&
+           (care->until_ms != 0) == (is_leased || phase == CARE_PAUSED) &&
+           (!is_leased || may_be_replaced || slice_leased_cleaning(s, slot) != NULL);
 }
 
 static bool get_care(struct slice_state *s, struct fly_reader *r, uint32_t slot)
@@ -145,10 +145,10 @@ static bool get_care(struct slice_state *s, struct fly_reader *r, uint32_t slot)
     m->down = (flags & FLAG_DOWN) != 0;
     m->soiled = (flags & FLAG_SOILED) != 0;
     m->sealed = (flags & FLAG_SEALED) != 0;
-    care->claimed_whole = (flags & FLAG_CLAIMED_WHOLE) != 0;
+    care->leased_whole = (flags & FLAG_LEASED_WHOLE) != 0;
     if (flags >= FLAGS_END || m->clean_s > CARE_CLEAN_MAX_S ||
         (m->soiled ? !get_cleaning(r, &care->last) : m->sealed || cleans_whole) ||
-        (cleans_whole ? m->vm_count > 0 : care->claimed_whole)) {
+        (cleans_whole ? m->vm_count > 0 : care->leased_whole)) {
         return false;
     }
     if (cleans_whole) {

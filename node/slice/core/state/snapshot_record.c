@@ -67,7 +67,7 @@ static void get_long(struct fly_reader *r, unsigned version, struct slice_record
         return;
     }
     fly_get_copy(r, out->digest.bytes, FLY_DIGEST_SIZE);
-    hold_get(r, &out->hold);
+    earmark_get(r, &out->earmark);
     out->generation = fly_get_u32(r);
     out->vm = fly_get_u64(r);
     if (version >= SNAPSHOT_ALLOCATIONS) { /* version 1 knew it of VMs only: the others are old */
@@ -88,7 +88,7 @@ enum {
     RUNS = SAME_LEADER << 1,
 };
 
-static bool same_leader(const struct hold_id *a, const struct hold_id *b)
+static bool same_leader(const struct earmark_id *a, const struct earmark_id *b)
 {
     return a->slice == b->slice && a->term == b->term && a->boot == b->boot;
 }
@@ -298,7 +298,7 @@ void snapshot_record_put(struct fly_writer *w, unsigned version, struct snapshot
                          const struct slice_record *r)
 {
     bool subject = strcmp(before->subject, r->subject) == 0;
-    bool leader = same_leader(&before->hold, &r->hold);
+    bool leader = same_leader(&before->earmark, &r->earmark);
 
     fly_put_u8(w,
                (uint8_t)(r->kind | r->named << KIND_BITS | (subject ? SAME_SUBJECT : 0) |
@@ -308,10 +308,10 @@ void snapshot_record_put(struct fly_writer *w, unsigned version, struct snapshot
     fly_put_u64(w, (uint64_t)r->expires_ms);
     fly_put_bytes(w, r->digest.bytes, FLY_DIGEST_SIZE);
     if (leader) {
-        fly_put_u64(w, r->hold.counter);
+        fly_put_u64(w, r->earmark.counter);
     } else {
-        hold_put(w, &r->hold);
-        before->hold = r->hold;
+        earmark_put(w, &r->earmark);
+        before->earmark = r->earmark;
     }
     fly_put_u64(w, r->vm);
     fly_put_u64(w, (uint64_t)r->created_ms);
@@ -334,11 +334,11 @@ static void get_short(struct fly_reader *r, unsigned version, struct snapshot_be
     out->expires_ms = (int64_t)fly_get_u64(r);
     fly_get_copy(r, out->digest.bytes, FLY_DIGEST_SIZE);
     if ((what & SAME_LEADER) != 0) {
-        out->hold = before->hold;
-        out->hold.counter = fly_get_u64(r);
+        out->earmark = before->earmark;
+        out->earmark.counter = fly_get_u64(r);
     } else {
-        hold_get(r, &out->hold);
-        before->hold = out->hold;
+        earmark_get(r, &out->earmark);
+        before->earmark = out->earmark;
     }
     out->vm = fly_get_u64(r);
     out->created_ms = (int64_t)fly_get_u64(r);

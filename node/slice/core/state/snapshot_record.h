@@ -27,7 +27,7 @@ enum {
 /* What the next record may have in common with the last one; zeroed at first. */
 struct snapshot_before {
     char subject[FLY_SUBJECT_SIZE];
-    struct hold_id hold;
+    struct earmark_id earmark;
     struct finished finished;
 };
 

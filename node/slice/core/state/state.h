@@ -136,9 +136,10 @@ struct slice_record {
     struct fly_key key;
     char subject[FLY_SUBJECT_SIZE];
     struct fly_digest digest; /* VM BOUND DONE */
-    struct hold_id hold;      /* VM: the hold it fulfilled; BOUND, DONE: the hold elsewhere */
-    uint32_t generation;      /* BOUND: how often the key was bound */
-    uint64_t vm;              /* VM, DONE: VM id */
+    struct earmark_id
+        earmark;         /* VM: the earmark it fulfilled; BOUND, DONE: the earmark elsewhere */
+    uint32_t generation; /* BOUND: how often the key was bound */
+    uint64_t vm;         /* VM, DONE: VM id */
     /* VM only */
     uint64_t number; /* creation number, 1.. */
     enum record_named named;
@@ -182,8 +183,8 @@ enum slice_code {
     SLICE_OK = 0,   /* done now */
     SLICE_REPLAYED, /* it was so already: LAUNCH of a key that has its VM, DESTROY of a dead VM; or
                      * it came too late: WANT, OBSERVE */
-    SLICE_BOUND,    /* key is bound to `hold` elsewhere */
-    SLICE_DONE_ELSEWHERE, /* key became VM `vm` in the slice of `hold` */
+    SLICE_BOUND,    /* key is bound to `earmark` elsewhere */
+    SLICE_DONE_ELSEWHERE, /* key became VM `vm` in the slice of `earmark` */
     SLICE_CANCELLED,      /* key was cancelled */
     SLICE_KEY_REUSED,     /* other spec */
     SLICE_KEY_EXPIRED,
@@ -348,8 +349,8 @@ enum slice_code slice_key_age(const struct slice_state *s, const struct fly_key 
  * the sender did not know of its last turn (OBSERVE: last change). */
 bool slice_vm_moves(const struct slice_record *r, const struct command *c);
 
-/* A BOUND record of before a LOSS: a later bind of its key may be what was lost. That its hold is
- * dead proves nothing then; it can become DONE or CANCELLED, never anything new. */
+/* A BOUND record of before a LOSS: a later bind of its key may be what was lost. That its earmark
+ * is dead proves nothing then; it can become DONE or CANCELLED, never anything new. */
 bool slice_bind_doubtful(const struct slice_state *s, const struct slice_record *r);
 
 /* An immutable picture of now. One at a time (NULL while another is held). O(chunks). */

@@ -105,7 +105,7 @@ rpc("""AppLogs/HostRetained AppMetrics/NodeRead AppNodes/Exchange AppNodes/Sync 
     Slice/Stage Slice/CopyRelease Slice/Folder Slice/Logs Slice/DeleteLog Slice/Stats Slice/Exec Slice/Dial
     Slice/Ledger UpgradeNodes/OldProcesses
     Slice/Replay Slice/Machines Slice/Host Slice/List Slice/Seen Slice/Forget Slice/Cordon Slice/Lead Slice/Trace
-    Slice/BuildCaches Slice/Bookable Slice/BookingTurn Slice/Past Slice/Uses Slice/TokenNotes Slice/Successor Slice/Gossip""", NODES)
+    Slice/BuildCaches Slice/Bookable Slice/BookingLock Slice/Past Slice/Uses Slice/TokenNotes Slice/Successor Slice/Gossip""", NODES)
 
 # --- stored credentials: only a worker with a pass reads or writes a secret ---
 rpc("CredentialNodes/Exchange CredentialNodes/Lend CredentialNodes/Store", NODES)

@@ -72,15 +72,15 @@ static void cleanings_are_bounded_and_take_turns(void **state)
     assert_false(start(&slots, "a", 2, 0));
     assert_true(start(&slots, "b", 2, 0));
     assert_false(start(&slots, "c", 3, 0));
-    tend_slots_ended(&slots, 99, TEND_CLAIMED, 10); /* an orphan */
+    tend_slots_ended(&slots, 99, TEND_LEASED, 10); /* an orphan */
     assert_false(start(&slots, "c", 3, 10));
 
-    tend_slots_ended(&slots, 1, TEND_CANNOT_CLAIM, 10);
+    tend_slots_ended(&slots, 1, TEND_CANNOT_LEASE, 10);
     assert_false(start(&slots, "a", 3, 9 + TEND_REST_ERROR_MS));
     assert_true(start(&slots, "c", 3, 10));
-    tend_slots_ended(&slots, 2, TEND_CLAIMED, 20);
+    tend_slots_ended(&slots, 2, TEND_LEASED, 20);
     assert_true(start(&slots, "b", 4, 20));
-    tend_slots_ended(&slots, 4, TEND_NOTHING_TO_CLAIM, 30);
+    tend_slots_ended(&slots, 4, TEND_NOTHING_TO_LEASE, 30);
     assert_false(start(&slots, "b", 5, 29 + TEND_REST_STALE_MS));
     assert_true(start(&slots, "a", 5, 10 + TEND_REST_ERROR_MS));
 }
@@ -107,11 +107,11 @@ static void a_retry_yields_to_a_first_cleaning(void **state)
     assert_true(start(&slots, "r1", 1, 0));
     assert_true(start(&slots, "r2", 2, 0));
     assert_int_equal(offer(&slots, 1, 0), 0);
-    assert_int_equal(offer(&slots, 1, 10000), 0); /* another tend has claimed the earlier one */
+    assert_int_equal(offer(&slots, 1, 10000), 0); /* another tend has leased the earlier one */
     assert_int_equal(offer(&slots, 1, 9999 + TEND_YIELD_MS), 0);
     assert_int_equal(offer(&slots, 1, 10000 + TEND_YIELD_MS), 1);
     assert_int_equal(offer(&slots, 1, 10100 + TEND_YIELD_MS), 1);
-    tend_slots_ended(&slots, 1, TEND_CLAIMED, 11200);
+    tend_slots_ended(&slots, 1, TEND_LEASED, 11200);
     assert_true(start(&slots, "a", 3, 11200));
     assert_int_equal(offer(&slots, 1, 11200), 0);
     assert_int_equal(offer(&slots, 1, 11200 + TEND_YIELD_MS), 0); /* "a" runs already */

@@ -98,7 +98,7 @@ struct peer {
     struct copy copy;
     bool listed;
     bool holds;                     /* room for a launch, which no other peer can see */
-    uint32_t read;                  /* a bit for each slice that was read since the claim */
+    uint32_t read;                  /* a bit for each slice that was read since the bid */
     enum duplicate_action proposed; /* and not yet committed */
 };
 
@@ -120,7 +120,7 @@ static void act(struct peer *p, uint32_t slice)
     const enum duplicate_action action = p->proposed;
 
     p->proposed = DUPLICATE_KEEP;
-    if (action == DUPLICATE_CLAIM) {
+    if (action == DUPLICATE_BID) {
         p->copy = (struct copy){.present = true, .cordoned = true};
         p->read = 0;
     } else if (action == DUPLICATE_REMOVE) {

@@ -143,7 +143,7 @@ static const struct {
     {"fly.v1.Edge/Set", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Slice/Past", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Slice/Bookable", SOME, 0, NODE_ROLE_EDGE},
-    {"fly.v1.Slice/BookingTurn", SOME, 0, NODE_ROLE_EDGE},
+    {"fly.v1.Slice/BookingLock", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Work/Cron", SOME, 0, NODE_ROLE_PEER},
     {"fly.v1.Work/Plans", SOME, 0, NODE_ROLE_PEER},
     {"fly.v1.Slice/Uses", SOME, 0, NODE_ROLE_EDGE},

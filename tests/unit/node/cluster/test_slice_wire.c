@@ -17,8 +17,9 @@
 
 enum { HERE = 0x0a1b2c, THERE = 0x111111 };
 
-static const struct hold_id hold_there = {.slice = THERE, .term = 3, .boot = 4, .counter = 5};
-static const struct hold_id hold_before = {.slice = 0x222222, .term = 1, .boot = 2, .counter = 9};
+static const struct earmark_id earmark_there = {.slice = THERE, .term = 3, .boot = 4, .counter = 5};
+static const struct earmark_id earmark_before = {
+    .slice = 0x222222, .term = 1, .boot = 2, .counter = 9};
 
 static struct owner_call call_of(enum owner_call_kind kind)
 {
@@ -36,8 +37,8 @@ static void same_call(const struct owner_call *a, const struct owner_call *b)
     assert_string_equal(a->subject, b->subject);
     assert_memory_equal(a->digest.bytes, b->digest.bytes, FLY_DIGEST_SIZE);
     assert_int_equal(a->commit, b->commit);
-    assert_true(hold_equal(&a->hold, &b->hold));
-    assert_true(hold_equal(&a->replaces, &b->replaces));
+    assert_true(earmark_equal(&a->earmark, &b->earmark));
+    assert_true(earmark_equal(&a->replaces, &b->replaces));
     assert_int_equal(a->vm, b->vm);
     assert_string_equal(a->region, b->region);
     assert_string_equal(a->arch, b->arch);
@@ -67,7 +68,7 @@ static enum fly_status call_travel(const struct owner_call *call, struct owner_c
 
 static void test_calls_round_trip(void **state)
 {
-    static const enum owner_call_kind kinds[] = {OWNER_OPEN,   OWNER_COMMIT, OWNER_HOLD,
+    static const enum owner_call_kind kinds[] = {OWNER_OPEN,   OWNER_COMMIT, OWNER_EARMARK,
                                                  OWNER_BIND,   OWNER_CLOSE,  OWNER_DONE,
                                                  OWNER_CANCEL, OWNER_RELEASE};
     struct owner_call back;
@@ -76,8 +77,8 @@ static void test_calls_round_trip(void **state)
     for (size_t i = 0; i < FLY_ARRAY_COUNT(kinds); i++) {
         struct owner_call c = call_of(kinds[i]);
         c.commit = i % 2 == 0;
-        c.hold = hold_there;
-        c.replaces = hold_before;
+        c.earmark = earmark_there;
+        c.replaces = earmark_before;
         c.vm = UINT64_C(0x0a1b2c000000f);
         c.cores = 1024;
         c.packing = PACKING_BINPACK;
@@ -113,7 +114,7 @@ static void test_calls_that_make_no_sense(void **state)
         const char *subject;
         const char *name;
         const char *region;
-        uint32_t hold_slice;
+        uint32_t earmark_slice;
     } rows[] = {
         {"no kind", "kind", 0, 16, 16, "ada", "", "", 1},
         {"inventory from afar", "kind", OWNER_MACHINE, 16, 16, "ada", "", "", 1},
@@ -133,7 +134,7 @@ static void test_calls_that_make_no_sense(void **state)
         {"a name with a space", "name", OWNER_OPEN, 16, 16, "ada", "a b", "", 1},
         {"a name too long", "name", OWNER_OPEN, 16, 16, "ada", long_name, "", 1},
         {"a region too long", "text", OWNER_OPEN, 16, 16, "ada", "", "AAAAAAAAAAAAAAAA", 1},
-        {"a hold of no slice's tag", "hold", OWNER_COMMIT, 16, 16, "ada", "", "", 1u << 24},
+        {"an earmark of no slice's tag", "earmark", OWNER_COMMIT, 16, 16, "ada", "", "", 1u << 24},
     };
     const struct owner_call good = call_of(OWNER_OPEN);
     uint8_t key[64] = {0};
@@ -153,9 +154,9 @@ static void test_calls_that_make_no_sense(void **state)
         m.pb.subject = (char *)rows[i].subject;
         m.pb.name = (char *)rows[i].name;
         m.pb.region = (char *)rows[i].region;
-        m.hold = (Fly__V1__HoldId)FLY__V1__HOLD_ID__INIT;
-        m.hold.slice = rows[i].hold_slice;
-        m.pb.hold = &m.hold;
+        m.earmark = (Fly__V1__EarmarkId)FLY__V1__EARMARK_ID__INIT;
+        m.earmark.slice = rows[i].earmark_slice;
+        m.pb.earmark = &m.earmark;
         if (slice_call_read(&m.pb, &out, &error) != FLY_INVALID_ARGUMENT || out.vm != 42 ||
             strstr(error.text, rows[i].field) == NULL) {
             fail_msg("%s: %s", rows[i].what, error.text);
@@ -226,7 +227,7 @@ static void test_answers_round_trip(void **state)
         struct owner_answer a = {.kind = OWNER_OPEN,
                                  .code = (enum owner_code)code,
                                  .replayed = code % 2 == 0,
-                                 .hold = hold_there,
+                                 .earmark = earmark_there,
                                  .generation = 3,
                                  .vm_id = 1234};
         a.vm = vm_sample();
@@ -247,7 +248,7 @@ static void test_answers_round_trip(void **state)
         assert_int_equal(back.code, code);
         assert_int_equal(back.kind, OWNER_OPEN);
         assert_int_equal(back.replayed, a.replayed);
-        assert_true(hold_equal(&back.hold, &a.hold));
+        assert_true(earmark_equal(&back.earmark, &a.earmark));
         assert_int_equal(back.generation, 3);
         assert_int_equal(back.vm_id, 1234);
         if (code == OWNER_VM) {
@@ -333,7 +334,7 @@ static void test_answers_that_make_no_sense(void **state)
 {
     struct slice_answer_message m;
     struct owner_answer out;
-    struct owner_answer a = {.kind = OWNER_OPEN, .code = OWNER_VM, .hold = hold_there};
+    struct owner_answer a = {.kind = OWNER_OPEN, .code = OWNER_VM, .earmark = earmark_there};
 
     (void)state;
     a.vm = vm_sample();
@@ -341,15 +342,15 @@ static void test_answers_that_make_no_sense(void **state)
         const char *what;
         uint32_t code;
         bool vm;
-        bool hold;
+        bool earmark;
         uint32_t status;
     } rows[] = {
         {"no code", 0, true, true, 0},
         {"a code of tomorrow", OWNER_UNKNOWN + 1, true, true, 0},
         {"a VM without a VM", OWNER_VM, false, true, 0},
-        {"held by no hold", OWNER_HELD, true, false, 0},
-        {"bound to no hold", OWNER_BOUND, true, false, 0},
-        {"elsewhere by no hold", OWNER_VM_ELSEWHERE, true, false, 0},
+        {"earmarked by no earmark", OWNER_EARMARKED, true, false, 0},
+        {"bound to no earmark", OWNER_BOUND, true, false, 0},
+        {"elsewhere by no earmark", OWNER_VM_ELSEWHERE, true, false, 0},
         {"refused with OK", OWNER_REFUSED, true, true, 0},
         {"refused with no status of ours", OWNER_REFUSED, true, true, 17},
     };
@@ -357,7 +358,7 @@ static void test_answers_that_make_no_sense(void **state)
         slice_answer_fill(&m, &a);
         m.pb.code = rows[i].code;
         m.pb.vm = rows[i].vm ? m.pb.vm : NULL;
-        m.pb.hold = rows[i].hold ? m.pb.hold : NULL;
+        m.pb.earmark = rows[i].earmark ? m.pb.earmark : NULL;
         m.pb.status = rows[i].status;
         if (slice_answer_read(&m.pb, OWNER_OPEN, &out, NULL) != FLY_INVALID_ARGUMENT) {
             fail_msg("%s was taken", rows[i].what);
@@ -425,7 +426,7 @@ static void test_purposes_travel(void **state)
         {PURPOSE_VM, 2},          {PURPOSE_KEY, 2},         {PURPOSE_WORKLOAD, 2},
         {PURPOSE_VM, 4294967295}, {PURPOSE_VM, 4294967294},
     };
-    struct owner_call call = call_of(OWNER_HOLD);
+    struct owner_call call = call_of(OWNER_EARMARK);
     struct slice_call_message m;
     struct owner_call back;
 

@@ -143,7 +143,7 @@ static struct owner *copy_owner(void)
                                         .tag = TAG,
                                         .root_tag = TAG,
                                         .flights_max = 32,
-                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                         .events_max = 64,
                                         .events_bytes_max = 16384,
                                         .boot = ++w.term,

@@ -57,7 +57,7 @@ struct machine {
     bool cordoned;
 };
 
-/* The clocks are random. A peer reads the former peer before it opens a machine, as in a claim. */
+/* The clocks are random. A peer reads the former peer before it opens a machine, as in a bid. */
 static void change(struct ledger **copies, struct machine *m, struct fly_rng *rng, unsigned step)
 {
     const uint32_t other = (uint32_t)fly_rng_below(rng, COPIES);

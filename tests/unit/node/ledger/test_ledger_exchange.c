@@ -103,8 +103,8 @@ static void answer(struct pair *p)
     ledger_exchange_take(&p->reader, 0, &page, p->now_ms);
 }
 
-/* The other slice may have claimed the same machine after it wrote that page. */
-static void test_page_from_before_a_claim_is_not_fresh(void **state)
+/* The other slice may have bid for the same machine after it wrote that page. */
+static void test_page_from_before_a_bid_is_not_fresh(void **state)
 {
     struct pair *p = *state;
 
@@ -222,7 +222,7 @@ static void test_news_of_joins_is_announced_together(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_page_from_before_a_claim_is_not_fresh, set_up,
+        cmocka_unit_test_setup_teardown(test_page_from_before_a_bid_is_not_fresh, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_new_leader_reads_what_earlier_pages_omitted, set_up,
                                         tear_down),

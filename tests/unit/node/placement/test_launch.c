@@ -34,7 +34,7 @@ struct step {
     enum owner_call_kind kind;
     uint32_t to;
     enum owner_code code;
-    int hold;     /* SAY HELD BOUND: which; WANT COMMIT BIND CLOSE DONE: carries it */
+    int earmark;  /* SAY EARMARKED BOUND: which; WANT COMMIT BIND CLOSE DONE: carries it */
     int replaces; /* WANT: carries it as dead */
     enum fly_status status;
     enum launch_end end;
@@ -58,17 +58,17 @@ struct scenario {
     {                                                                                              \
         .op = WANT, .kind = OWNER_##kind_, .to = to_                                               \
     }
-#define CALLS_OF(kind_, to_, hold_)                                                                \
+#define CALLS_OF(kind_, to_, earmark_)                                                             \
     {                                                                                              \
-        .op = WANT, .kind = OWNER_##kind_, .to = to_, .hold = hold_                                \
+        .op = WANT, .kind = OWNER_##kind_, .to = to_, .earmark = earmark_                          \
     }
-#define OFF_PATH(kind_, to_, hold_)                                                                \
+#define OFF_PATH(kind_, to_, earmark_)                                                             \
     {                                                                                              \
-        .op = ASIDE, .kind = OWNER_##kind_, .to = to_, .hold = hold_                               \
+        .op = ASIDE, .kind = OWNER_##kind_, .to = to_, .earmark = earmark_                         \
     }
-#define OPENS_OVER(hold_)                                                                          \
+#define OPENS_OVER(earmark_)                                                                       \
     {                                                                                              \
-        .op = WANT, .kind = OWNER_OPEN, .to = HOME, .replaces = hold_                              \
+        .op = WANT, .kind = OWNER_OPEN, .to = HOME, .replaces = earmark_                           \
     }
 #define ASKS_KEY                                                                                   \
     {                                                                                              \
@@ -82,9 +82,9 @@ struct scenario {
     {                                                                                              \
         .op = SAY, .code = OWNER_##code_                                                           \
     }
-#define SAYS_OF(code_, hold_)                                                                      \
+#define SAYS_OF(code_, earmark_)                                                                   \
     {                                                                                              \
-        .op = SAY, .code = OWNER_##code_, .hold = hold_                                            \
+        .op = SAY, .code = OWNER_##code_, .earmark = earmark_                                      \
     }
 #define REFUSES(status_)                                                                           \
     {                                                                                              \
@@ -110,26 +110,26 @@ struct scenario {
     {                                                                                              \
         .op = PAUSE                                                                                \
     }
-#define HELD_AT_B CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS_OF(HELD, 1)
-#define BOUND_TO_B HELD_AT_B, CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 1)
+#define EARMARKED_AT_B CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS_OF(EARMARKED, 1)
+#define BOUND_TO_B EARMARKED_AT_B, CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 1)
 
-/* Holds: 1, 2 at B, 3 at C. Candidates: home (skipped), B, C. */
+/* Earmarks: 1, 2 at B, 3 at C. Candidates: home (skipped), B, C. */
 static const struct scenario scenarios[] = {
     /* --- the common path --- */
     {"home hosts: one call", .steps = {CALLS(OPEN, HOME), SAYS(VM), OK_WITH(VM)}},
     {"the key has its VM elsewhere: only the id is known",
      .steps = {CALLS(OPEN, HOME), SAYS_OF(VM_ELSEWHERE, 1), OK_WITH(VM_ELSEWHERE)}},
     {"the slice that was drawn gets the VM", .spreads = true,
-     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS_OF(HELD, 1), CALLS_OF(BIND, HOME, 1),
-               SAYS_OF(BOUND, 1), CALLS_OF(COMMIT, B, 1), SAYS(VM), OFF_PATH(DONE, HOME, 1),
-               OK_WITH(VM)}},
+     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS_OF(EARMARKED, 1),
+               CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 1), CALLS_OF(COMMIT, B, 1), SAYS(VM),
+               OFF_PATH(DONE, HOME, 1), OK_WITH(VM)}},
     {"the slice that was drawn is silent: home is next, and then the others", .spreads = true,
-     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(HOLD, B), AGAIN, CALLS(OPEN, HOME), SAYS(ELSEWHERE),
-               CALLS(HOLD, C), SAYS(ELSEWHERE), NOT_DONE_WITHOUT(B)}},
+     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(EARMARK, B), AGAIN, CALLS(OPEN, HOME),
+               SAYS(ELSEWHERE), CALLS(EARMARK, C), SAYS(ELSEWHERE), NOT_DONE_WITHOUT(B)}},
     {"the slice that was drawn cannot commit: home gets the VM", .spreads = true,
-     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS_OF(HELD, 1), CALLS_OF(BIND, HOME, 1),
-               SAYS_OF(BOUND, 1), CALLS_OF(COMMIT, B, 1), SAYS(DEAD), OPENS_OVER(1), SAYS(VM),
-               OK_WITH(VM)}},
+     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS_OF(EARMARKED, 1),
+               CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 1), CALLS_OF(COMMIT, B, 1), SAYS(DEAD),
+               OPENS_OVER(1), SAYS(VM), OK_WITH(VM)}},
     {"a retry gets the VM from its owner", .spreads = true,
      .steps = {ASKS_KEY, SAYS_OF(VM_ELSEWHERE, 3), CALLS_OF(CLOSE, C, 3), REFUSES(UNAVAILABLE),
                AGAIN, CALLS_OF(CLOSE, C, 3), SAYS(VM), OK_WITH(VM)}},
@@ -252,9 +252,9 @@ static const struct scenario scenarios[] = {
                                                             NOT_DONE_BY(CANCELLED)}},
 
     /* --- home does not host: 4.5 --- */
-    {"Hold, Bind, Commit, and Done off the path",
+    {"Earmark, Bind, Commit, and Done off the path",
      .steps = {BOUND_TO_B, CALLS_OF(COMMIT, B, 1), SAYS(VM), OFF_PATH(DONE, HOME, 1), OK_WITH(VM)}},
-    {"no commit before the bind is durable", .steps = {HELD_AT_B,
+    {"no commit before the bind is durable", .steps = {EARMARKED_AT_B,
                                                        CALLS_OF(BIND, HOME, 1),
                                                        {.op = QUIET},
                                                        REFUSES(UNAVAILABLE),
@@ -266,45 +266,46 @@ static const struct scenario scenarios[] = {
                                                        OFF_PATH(DONE, HOME, 1),
                                                        OK_WITH(VM)}},
     {"no room at B: the next candidate",
-     .steps = {CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS(ELSEWHERE), CALLS(HOLD, C),
-               SAYS_OF(HELD, 3), CALLS_OF(BIND, HOME, 3), SAYS_OF(BOUND, 3), CALLS_OF(COMMIT, C, 3),
-               SAYS(VM), OFF_PATH(DONE, HOME, 3), OK_WITH(VM)}},
+     .steps = {CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS(ELSEWHERE),
+               CALLS(EARMARK, C), SAYS_OF(EARMARKED, 3), CALLS_OF(BIND, HOME, 3), SAYS_OF(BOUND, 3),
+               CALLS_OF(COMMIT, C, 3), SAYS(VM), OFF_PATH(DONE, HOME, 3), OK_WITH(VM)}},
     {"no room anywhere: nothing was done",
-     .steps = {CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS(ELSEWHERE), CALLS(HOLD, C),
-               SAYS(ELSEWHERE), NOT_DONE_BY(ELSEWHERE)}},
-    {"a lost Hold is no doubt: a hold alone becomes nothing; but B was not heard",
+     .steps = {CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS(ELSEWHERE),
+               CALLS(EARMARK, C), SAYS(ELSEWHERE), NOT_DONE_BY(ELSEWHERE)}},
+    {"a lost Earmark is no doubt: an earmark alone becomes nothing; but B was not heard",
      .steps = {CALLS(OPEN, HOME),
                SAYS(ELSEWHERE),
-               CALLS(HOLD, B),
+               CALLS(EARMARK, B),
                {.op = LOST},
-               CALLS(HOLD, C),
+               CALLS(EARMARK, C),
                SAYS(ELSEWHERE),
                NOT_DONE_WITHOUT(B)}},
     {"nor was C, which cannot be reached", .steps = {CALLS(OPEN, HOME),
                                                      SAYS(ELSEWHERE),
-                                                     CALLS(HOLD, B),
+                                                     CALLS(EARMARK, B),
                                                      SAYS(ELSEWHERE),
-                                                     CALLS(HOLD, C),
+                                                     CALLS(EARMARK, C),
                                                      {.op = UNSENT},
                                                      NOT_DONE_WITHOUT(C)}},
     {"nor an owner that refuses to speak",
-     .steps = {CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(HOLD, B), REFUSES(UNAVAILABLE),
-               CALLS(HOLD, C), SAYS(ELSEWHERE), NOT_DONE_WITHOUT(B)}},
-    {"Hold finds the VM of an earlier try",
-     .steps = {CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS_OF(VM, 1),
+     .steps = {CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(EARMARK, B), REFUSES(UNAVAILABLE),
+               CALLS(EARMARK, C), SAYS(ELSEWHERE), NOT_DONE_WITHOUT(B)}},
+    {"Earmark finds the VM of an earlier try",
+     .steps = {CALLS(OPEN, HOME), SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS_OF(VM, 1),
                OFF_PATH(DONE, HOME, 1), OK_WITH(VM)}},
-    {"Bind finds a VM at home: our hold is closed",
-     .steps = {HELD_AT_B, CALLS_OF(BIND, HOME, 1), SAYS(VM), OFF_PATH(CLOSE, B, 1), OK_WITH(VM)}},
-    {"Bind is refused for good: our hold is closed, nothing was done",
-     .steps = {HELD_AT_B, CALLS_OF(BIND, HOME, 1), REFUSES(RESOURCE_EXHAUSTED),
+    {"Bind finds a VM at home: our earmark is closed",
+     .steps = {EARMARKED_AT_B, CALLS_OF(BIND, HOME, 1), SAYS(VM), OFF_PATH(CLOSE, B, 1),
+               OK_WITH(VM)}},
+    {"Bind is refused for good: our earmark is closed, nothing was done",
+     .steps = {EARMARKED_AT_B, CALLS_OF(BIND, HOME, 1), REFUSES(RESOURCE_EXHAUSTED),
                OFF_PATH(CLOSE, B, 1), NOT_DONE_BY(REFUSED)}},
-    {"the deadline passes at Bind: UNKNOWN, and our hold is closed",
-     .steps = {HELD_AT_B,
+    {"the deadline passes at Bind: UNKNOWN, and our earmark is closed",
+     .steps = {EARMARKED_AT_B,
                CALLS_OF(BIND, HOME, 1),
                {.op = LATE},
                OFF_PATH(CLOSE, B, 1),
                UNKNOWN_AT(REFUSED)}},
-    {"a lost Bind is asked again and found done", .steps = {HELD_AT_B,
+    {"a lost Bind is asked again and found done", .steps = {EARMARKED_AT_B,
                                                             CALLS_OF(BIND, HOME, 1),
                                                             {.op = LOST},
                                                             AGAIN,
@@ -327,7 +328,7 @@ static const struct scenario scenarios[] = {
                                                             SAYS(VM),
                                                             OFF_PATH(DONE, HOME, 1),
                                                             OK_WITH(VM)}},
-    {"our hold died before Commit: home decides anew",
+    {"our earmark died before Commit: home decides anew",
      .steps = {BOUND_TO_B, CALLS_OF(COMMIT, B, 1), SAYS(DEAD), OPENS_OVER(1), SAYS(VM),
                OK_WITH(VM)}},
     {"and after DEAD no room is an end without doubt",
@@ -336,20 +337,20 @@ static const struct scenario scenarios[] = {
                SAYS(DEAD),
                OPENS_OVER(1),
                SAYS(ELSEWHERE),
-               {.op = WANT, .kind = OWNER_HOLD, .to = B, .replaces = 1},
+               {.op = WANT, .kind = OWNER_EARMARK, .to = B, .replaces = 1},
                SAYS(ELSEWHERE),
-               {.op = WANT, .kind = OWNER_HOLD, .to = C, .replaces = 1},
+               {.op = WANT, .kind = OWNER_EARMARK, .to = C, .replaces = 1},
                SAYS(ELSEWHERE),
                NOT_DONE_BY(ELSEWHERE)}},
-    {"Commit is refused for good: Close says what became of the hold",
+    {"Commit is refused for good: Close says what became of the earmark",
      .steps = {BOUND_TO_B, CALLS_OF(COMMIT, B, 1), REFUSES(RESOURCE_EXHAUSTED),
                CALLS_OF(CLOSE, B, 1), SAYS(DEAD), OPENS_OVER(1), SAYS(VM), OK_WITH(VM)}},
 
     /* --- another try: 4.6 --- */
-    {"BOUND to somebody's hold that became a VM: that VM",
+    {"BOUND to somebody's earmark that became a VM: that VM",
      .steps = {CALLS(OPEN, HOME), SAYS_OF(BOUND, 2), CALLS_OF(CLOSE, B, 2), SAYS(VM),
                OFF_PATH(DONE, HOME, 2), OK_WITH(VM)}},
-    {"BOUND to a dead hold: home may decide again",
+    {"BOUND to a dead earmark: home may decide again",
      .steps = {CALLS(OPEN, HOME), SAYS_OF(BOUND, 2), CALLS_OF(CLOSE, B, 2), SAYS(DEAD),
                OPENS_OVER(2), SAYS(VM), OK_WITH(VM)}},
     {"B is not reachable: UNKNOWN", .steps = {CALLS(OPEN, HOME),
@@ -364,8 +365,8 @@ static const struct scenario scenarios[] = {
     {"B has forgotten what came of it: the key is over",
      .steps = {CALLS(OPEN, HOME), SAYS_OF(BOUND, 2), CALLS_OF(CLOSE, B, 2), SAYS(KEY_EXPIRED),
                NOT_DONE_BY(KEY_EXPIRED)}},
-    {"Bind finds another's hold: ours is closed, theirs is asked about",
-     .steps = {HELD_AT_B, CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 3), OFF_PATH(CLOSE, B, 1),
+    {"Bind finds another's earmark: ours is closed, theirs is asked about",
+     .steps = {EARMARKED_AT_B, CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 3), OFF_PATH(CLOSE, B, 1),
                CALLS_OF(CLOSE, C, 3), SAYS(VM), OFF_PATH(DONE, HOME, 3), OK_WITH(VM)}},
     {"a second round binds with the proof of the first",
      .steps = {CALLS(OPEN, HOME),
@@ -374,11 +375,11 @@ static const struct scenario scenarios[] = {
                SAYS(DEAD),
                OPENS_OVER(2),
                SAYS(ELSEWHERE),
-               {.op = WANT, .kind = OWNER_HOLD, .to = B, .replaces = 2},
-               SAYS_OF(HELD, 1),
-               {.op = WANT, .kind = OWNER_BIND, .to = HOME, .hold = 1, .replaces = 2},
+               {.op = WANT, .kind = OWNER_EARMARK, .to = B, .replaces = 2},
+               SAYS_OF(EARMARKED, 1),
+               {.op = WANT, .kind = OWNER_BIND, .to = HOME, .earmark = 1, .replaces = 2},
                SAYS_OF(BOUND, 1),
-               {.op = WANT, .kind = OWNER_COMMIT, .to = B, .hold = 1, .replaces = 2},
+               {.op = WANT, .kind = OWNER_COMMIT, .to = B, .earmark = 1, .replaces = 2},
                SAYS(VM),
                OFF_PATH(DONE, HOME, 1),
                OK_WITH(VM)}},
@@ -392,14 +393,14 @@ static const struct scenario scenarios[] = {
                SAYS(VM),
                {.op = ENDS, .end = LAUNCH_OK, .code = OWNER_VM, .second = true}}},
     {"the first with room gets it, wherever the key is at home", .second = true,
-     .steps = {HELD_AT_B, CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 1), CALLS_OF(COMMIT, B, 1),
+     .steps = {EARMARKED_AT_B, CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 1), CALLS_OF(COMMIT, B, 1),
                SAYS(VM), OFF_PATH(DONE, HOME, 1), OK_WITH(VM)}},
     {"neither has room", .second = true, .no_candidates = true,
      .steps = {CALLS(OPEN, HOME),
                SAYS(ELSEWHERE),
                OPENS_NEXT,
                SAYS(ELSEWHERE),
-               {.op = WANT, .kind = OWNER_HOLD, .to = B, .second = true},
+               {.op = WANT, .kind = OWNER_EARMARK, .to = B, .second = true},
                SAYS(ELSEWHERE),
                {.op = ENDS, .end = LAUNCH_NOT_DONE, .code = OWNER_ELSEWHERE, .second = true}}},
     {"an Open that was lost in the first region may still make the VM there", .second = true,
@@ -411,20 +412,20 @@ static const struct scenario scenarios[] = {
                SAYS(ELSEWHERE),
                OPENS_NEXT,
                SAYS(ELSEWHERE),
-               {.op = WANT, .kind = OWNER_HOLD, .to = B, .second = true},
+               {.op = WANT, .kind = OWNER_EARMARK, .to = B, .second = true},
                SAYS(ELSEWHERE),
                {.op = ENDS, .end = LAUNCH_UNKNOWN, .code = OWNER_ELSEWHERE, .second = true}}},
-    {"a hold of the second region that died: the first one is asked again", .second = true,
+    {"an earmark of the second region that died: the first one is asked again", .second = true,
      .no_candidates = true,
      .steps = {CALLS(OPEN, HOME),
                SAYS(ELSEWHERE),
                OPENS_NEXT,
                SAYS(ELSEWHERE),
-               {.op = WANT, .kind = OWNER_HOLD, .to = B, .second = true},
-               SAYS_OF(HELD, 1),
-               {.op = WANT, .kind = OWNER_BIND, .to = HOME, .hold = 1, .second = true},
+               {.op = WANT, .kind = OWNER_EARMARK, .to = B, .second = true},
+               SAYS_OF(EARMARKED, 1),
+               {.op = WANT, .kind = OWNER_BIND, .to = HOME, .earmark = 1, .second = true},
                SAYS_OF(BOUND, 1),
-               {.op = WANT, .kind = OWNER_COMMIT, .to = B, .hold = 1, .second = true},
+               {.op = WANT, .kind = OWNER_COMMIT, .to = B, .earmark = 1, .second = true},
                SAYS(DEAD),
                OPENS_OVER(1),
                SAYS(VM),
@@ -432,14 +433,14 @@ static const struct scenario scenarios[] = {
 
     /* --- packing --- */
     {"a better slice than home gets it", .binpack = true,
-     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS_OF(HELD, 1), CALLS_OF(BIND, HOME, 1),
-               SAYS_OF(BOUND, 1), CALLS_OF(COMMIT, B, 1), SAYS(VM), OFF_PATH(DONE, HOME, 1),
-               OK_WITH(VM)}},
+     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS_OF(EARMARKED, 1),
+               CALLS_OF(BIND, HOME, 1), SAYS_OF(BOUND, 1), CALLS_OF(COMMIT, B, 1), SAYS(VM),
+               OFF_PATH(DONE, HOME, 1), OK_WITH(VM)}},
     {"and when it has no room after all, home does", .binpack = true,
-     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS(ELSEWHERE), CALLS(OPEN, HOME),
+     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS(ELSEWHERE), CALLS(OPEN, HOME),
                SAYS(VM), OK_WITH(VM)}},
     {"nobody has room", .binpack = true,
-     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(HOLD, B), SAYS(ELSEWHERE), CALLS(OPEN, HOME),
+     .steps = {ASKS_KEY, SAYS(ELSEWHERE), CALLS(EARMARK, B), SAYS(ELSEWHERE), CALLS(OPEN, HOME),
                SAYS(ELSEWHERE), NOT_DONE_BY(ELSEWHERE)}},
     {"the key's VM is there", .binpack = true, .steps = {ASKS_KEY, SAYS(VM), OK_WITH(VM)}},
 
@@ -447,7 +448,7 @@ static const struct scenario scenarios[] = {
     {"cancel is one call", .cancel = true,
      .steps = {CALLS(CANCEL, HOME), SAYS(CANCELLED), OK_WITH(CANCELLED)}},
     {"cancel finds the VM", .cancel = true, .steps = {CALLS(CANCEL, HOME), SAYS(VM), OK_WITH(VM)}},
-    {"cancel of a bound key closes the hold first", .cancel = true,
+    {"cancel of a bound key closes the earmark first", .cancel = true,
      .steps = {CALLS(CANCEL, HOME),
                SAYS_OF(BOUND, 2),
                CALLS_OF(CLOSE, B, 2),
@@ -458,7 +459,8 @@ static const struct scenario scenarios[] = {
     {"cancel of a bound key may find the VM there", .cancel = true,
      .steps = {CALLS(CANCEL, HOME), SAYS_OF(BOUND, 2), CALLS_OF(CLOSE, B, 2), SAYS(VM),
                OFF_PATH(DONE, HOME, 2), OK_WITH(VM)}},
-    {"cancel of a bound key whose hold is forgotten there is still decided at home", .cancel = true,
+    {"cancel of a bound key whose earmark is forgotten there is still decided at home",
+     .cancel = true,
      .steps = {CALLS(CANCEL, HOME),
                SAYS_OF(BOUND, 2),
                CALLS_OF(CLOSE, B, 2),
@@ -493,18 +495,18 @@ struct stage {
     int at;
     struct launch launch;
     int64_t now_ms;
-    uint64_t ticket; /* of the last call on the path */
-    uint64_t earlier_ticket;
+    uint64_t cookie; /* of the last call on the path */
+    uint64_t earlier_cookie;
 };
 
-static struct hold_id hold_of(int hold)
+static struct earmark_id earmark_of(int earmark)
 {
-    return (struct hold_id){.slice = hold == 0   ? 0
-                                     : hold == 3 ? C
-                                                 : B,
-                            .term = hold == 0 ? 0 : 5,
-                            .boot = hold == 0 ? 0 : 6,
-                            .counter = (uint64_t)hold};
+    return (struct earmark_id){.slice = earmark == 0   ? 0
+                                        : earmark == 3 ? C
+                                                       : B,
+                               .term = earmark == 0 ? 0 : 5,
+                               .boot = earmark == 0 ? 0 : 6,
+                               .counter = (uint64_t)earmark};
 }
 
 #define AGREE(condition, text)                                                                     \
@@ -517,15 +519,15 @@ static struct hold_id hold_of(int hold)
 static void want(struct stage *s, const struct step *p)
 {
     struct launch_call c;
-    struct hold_id hold = hold_of(p->hold);
-    struct hold_id replaces = hold_of(p->replaces);
+    struct earmark_id earmark = earmark_of(p->earmark);
+    struct earmark_id replaces = earmark_of(p->replaces);
 
     AGREE(launch_next_call(&s->launch, &c), "no call is wanted");
     AGREE(c.call.kind == p->kind, "another kind of call");
     AGREE(c.to == p->to, "a call to another slice");
     AGREE(c.off_path == (p->op == ASIDE), "on or off the path");
-    AGREE(p->hold == 0 || hold_equal(&c.call.hold, &hold), "another hold");
-    AGREE(c.off_path || hold_equal(&c.call.replaces, &replaces), "another proof of death");
+    AGREE(p->earmark == 0 || earmark_equal(&c.call.earmark, &earmark), "another earmark");
+    AGREE(c.off_path || earmark_equal(&c.call.replaces, &replaces), "another proof of death");
     AGREE(c.call.commit == (c.call.kind == OWNER_OPEN), "Open carries the commit, only Open");
     AGREE(c.call.purpose == (p->key_only ? PURPOSE_KEY : PURPOSE_VM) || c.off_path,
           "another purpose");
@@ -535,16 +537,16 @@ static void want(struct stage *s, const struct step *p)
     AGREE(c.call.workload.bytes[0] == 0x77 || c.off_path, "another workload");
     AGREE(strcmp(c.call.subject, "alice") == 0, "another subject");
     if (!c.off_path) {
-        s->earlier_ticket = s->ticket;
-        s->ticket = c.call.ticket;
+        s->earlier_cookie = s->cookie;
+        s->cookie = c.call.cookie;
     }
 }
 
 static void say(struct stage *s, const struct step *p)
 {
-    struct owner_answer a = {.ticket = s->ticket,
+    struct owner_answer a = {.cookie = s->cookie,
                              .code = p->code,
-                             .hold = hold_of(p->hold),
+                             .earmark = earmark_of(p->earmark),
                              .status = p->status,
                              .vm_id = 99,
                              .replayed = p->replayed};
@@ -563,7 +565,7 @@ static void play(struct stage *s, const struct step *p)
 {
     const struct launch_result *r = launch_result(&s->launch);
     struct owner_answer stray = {
-        .ticket = s->earlier_ticket, .code = OWNER_KEY_REUSED, .kind = OWNER_OPEN};
+        .cookie = s->earlier_cookie, .code = OWNER_KEY_REUSED, .kind = OWNER_OPEN};
     struct launch_call c;
 
     switch (p->op) {
@@ -578,10 +580,10 @@ static void play(struct stage *s, const struct step *p)
         say(s, p);
         break;
     case UNSENT:
-        launch_not_sent(&s->launch, s->ticket, s->now_ms);
+        launch_not_sent(&s->launch, s->cookie, s->now_ms);
         break;
     case LOST:
-        launch_lost(&s->launch, s->ticket, s->now_ms);
+        launch_lost(&s->launch, s->cookie, s->now_ms);
         break;
     case PAUSE:
         pass(s, launch_deadline(&s->launch));
@@ -591,7 +593,7 @@ static void play(struct stage *s, const struct step *p)
         break;
     case STRAY:
         launch_receive(&s->launch, &stray, s->now_ms);
-        launch_lost(&s->launch, s->earlier_ticket, s->now_ms);
+        launch_lost(&s->launch, s->earlier_cookie, s->now_ms);
         break;
     case ENDS:
         AGREE(r->end == p->end, "another end");
@@ -671,7 +673,7 @@ static void test_tries_are_bounded(void **unused)
     (void)unused;
     launch_init(&l, &spec, 1, 7, START_MS);
     while (launch_next_call(&l, &c)) {
-        struct owner_answer a = {.ticket = c.call.ticket, .hold = hold_of(2)};
+        struct owner_answer a = {.cookie = c.call.cookie, .earmark = earmark_of(2)};
         a.code = c.call.kind == OWNER_CLOSE ? OWNER_DEAD : OWNER_BOUND;
         calls++;
         assert_in_range(calls, 1, LAUNCH_TRIES_MAX);
@@ -696,7 +698,7 @@ static void test_pauses(void **unused)
     while (launch_result(&l)->end == LAUNCH_RUNNING) {
         while (launch_next_call(&l, &c)) {
             struct owner_answer a = {
-                .ticket = c.call.ticket, .code = OWNER_REFUSED, .status = FLY_UNAVAILABLE};
+                .cookie = c.call.cookie, .code = OWNER_REFUSED, .status = FLY_UNAVAILABLE};
             calls++;
             launch_receive(&l, &a, now_ms);
         }
@@ -724,7 +726,7 @@ static void test_only_one_host(void **unused)
     launch_init(&l, &spec, 1, 7, START_MS);
     assert_true(launch_next_call(&l, &c));
     assert_true(c.to == HOME && c.call.purpose == PURPOSE_KEY);
-    launch_receive(&l, &(struct owner_answer){.ticket = c.call.ticket, .code = OWNER_ELSEWHERE},
+    launch_receive(&l, &(struct owner_answer){.cookie = c.call.cookie, .code = OWNER_ELSEWHERE},
                    START_MS);
     assert_true(launch_next_call(&l, &c));
     assert_true(c.to == B && c.call.purpose == PURPOSE_VM && c.call.cores == spec.cores);
@@ -743,7 +745,7 @@ static void test_nowhere(void **unused)
     launch_init(&l, &spec, 1, 7, START_MS);
     assert_true(launch_next_call(&l, &c));
     assert_true(c.to == HOME && c.call.purpose == PURPOSE_KEY);
-    launch_receive(&l, &(struct owner_answer){.ticket = c.call.ticket, .code = OWNER_ELSEWHERE},
+    launch_receive(&l, &(struct owner_answer){.cookie = c.call.cookie, .code = OWNER_ELSEWHERE},
                    START_MS);
     assert_false(launch_next_call(&l, &c));
     assert_int_equal(launch_result(&l)->end, LAUNCH_NOT_DONE);

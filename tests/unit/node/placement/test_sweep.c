@@ -14,7 +14,7 @@
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
-enum { HOME = 0x111111, B = 0x222222, STEPS_MAX = 16, SLOTS = 1000, FIRST_TICKET = 5000 };
+enum { HOME = 0x111111, B = 0x222222, STEPS_MAX = 16, SLOTS = 1000, FIRST_COOKIE = 5000 };
 
 #define SLICE_MS INT64_C(1800000000000)
 #define START_MS INT64_C(70000)
@@ -38,7 +38,7 @@ struct step {
     enum owner_code code;
     enum vm_state state;
     uint64_t vm;     /* 0: 99 */
-    bool with_proof; /* the call carries the hold as dead */
+    bool with_proof; /* the call carries the earmark as dead */
     struct sweep_counters expect;
 };
 
@@ -73,7 +73,7 @@ static const struct scenario scenarios[] = {
     {"bound, and the VM is gone already: home is told, and releases it in the next round",
      .steps = {CALL(CANCEL, HOME), ANSWER(BOUND), CALL(CLOSE, B), VM_IS(DESTROYED),
                CALL(DONE, HOME), SETTLED(told)}},
-    {"bound to a hold that died: cancelled with the proof",
+    {"bound to an earmark that died: cancelled with the proof",
      .steps = {CALL(CANCEL, HOME),
                ANSWER(BOUND),
                CALL(CLOSE, B),
@@ -81,7 +81,7 @@ static const struct scenario scenarios[] = {
                {.op = CALLS, .kind = OWNER_CANCEL, .to = HOME, .with_proof = true},
                ANSWER(CANCELLED),
                SETTLED(cancelled)}},
-    {"bound to a hold whose VM is forgotten: likewise",
+    {"bound to an earmark whose VM is forgotten: likewise",
      .steps = {CALL(CANCEL, HOME),
                ANSWER(BOUND),
                CALL(CLOSE, B),
@@ -112,7 +112,7 @@ static const struct scenario scenarios[] = {
     {"done, and the VM is forgotten there: released", .done = true,
      .steps = {CALL(CLOSE, B), ANSWER(KEY_EXPIRED), CALL(RELEASE, HOME), ANSWER(DONE_OK),
                SETTLED(released)}},
-    {"done, and nothing is known of the hold (a hashed key's VM is forgotten): released",
+    {"done, and nothing is known of the earmark (a hashed key's VM is forgotten): released",
      .done = true,
      .steps = {CALL(CLOSE, B), ANSWER(DEAD), CALL(RELEASE, HOME), ANSWER(DONE_OK),
                SETTLED(released)}},
@@ -157,8 +157,8 @@ struct stage {
     unsigned record_count;
     uint32_t slot_count;
     int64_t now_ms;
-    uint64_t ticket;
-    uint64_t earlier_ticket;
+    uint64_t cookie;
+    uint64_t earlier_cookie;
     enum owner_call_kind kind;
     uint32_t looked;
 };
@@ -184,7 +184,7 @@ static struct key_away record(bool done, int64_t age_ms)
 {
     static const uint8_t random[FLY_KEY_RANDOM_SIZE] = {4};
     struct key_away away = {.subject = "alice",
-                            .hold = {.slice = B, .term = 5, .boot = 6, .counter = 7},
+                            .earmark = {.slice = B, .term = 5, .boot = 6, .counter = 7},
                             .vm = done ? 99 : 0,
                             .since_ms = SLICE_MS - age_ms};
 
@@ -213,7 +213,7 @@ static void to_deadline(struct stage *s)
 static void open_stage(struct stage *s, const char *what)
 {
     *s = (struct stage){.what = what, .now_ms = START_MS, .slot_count = SLOTS};
-    sweep_init(&s->sweep, HOME, HOME, FIRST_TICKET, 3, s->now_ms);
+    sweep_init(&s->sweep, HOME, HOME, FIRST_COOKIE, 3, s->now_ms);
 }
 
 /* Walks until a record is asked about, or a round is over. */
@@ -246,25 +246,25 @@ static void want(struct stage *s, const struct step *p)
     AGREE(key_equal(&c.call.key, &s->records[0].key), "another key");
     AGREE(strcmp(c.call.subject, "alice") == 0, "another subject");
     AGREE(p->kind == OWNER_CANCEL || p->kind == OWNER_RELEASE ||
-              hold_equal(&c.call.hold, &s->records[0].hold),
-          "another hold");
+              earmark_equal(&c.call.earmark, &s->records[0].earmark),
+          "another earmark");
     AGREE((p->kind != OWNER_DONE && p->kind != OWNER_RELEASE) || c.call.vm == 99, "another VM");
     AGREE(p->kind != OWNER_CANCEL ||
-              hold_equal(&c.call.replaces, &s->records[0].hold) == p->with_proof,
+              earmark_equal(&c.call.replaces, &s->records[0].earmark) == p->with_proof,
           "the proof of death");
-    AGREE(c.call.ticket >= FIRST_TICKET && c.call.ticket != s->ticket, "a ticket twice");
-    s->earlier_ticket = s->ticket;
-    s->ticket = c.call.ticket;
+    AGREE(c.call.cookie >= FIRST_COOKIE && c.call.cookie != s->cookie, "a cookie twice");
+    s->earlier_cookie = s->cookie;
+    s->cookie = c.call.cookie;
     s->kind = c.call.kind;
 }
 
 static void play(struct stage *s, const struct step *p)
 {
-    struct owner_answer a = {.ticket = p->op == STRAY ? s->earlier_ticket : s->ticket,
+    struct owner_answer a = {.cookie = p->op == STRAY ? s->earlier_cookie : s->cookie,
                              .kind = s->kind,
                              .code = p->op == STRAY ? OWNER_DONE_OK : p->code,
                              .vm_id = p->vm == 0 ? 99 : p->vm,
-                             .hold = s->records[0].hold,
+                             .earmark = s->records[0].earmark,
                              .status = FLY_UNAVAILABLE,
                              .vm = {.id = 99, .state = p->state}};
     const struct sweep_counters *c = &s->sweep.counters;
@@ -282,10 +282,10 @@ static void play(struct stage *s, const struct step *p)
         sweep_receive(&s->sweep, &a, s->now_ms);
         break;
     case LOST:
-        sweep_lost(&s->sweep, s->ticket, s->now_ms);
+        sweep_lost(&s->sweep, s->cookie, s->now_ms);
         break;
     case UNSENT:
-        sweep_not_sent(&s->sweep, s->ticket, s->now_ms);
+        sweep_not_sent(&s->sweep, s->cookie, s->now_ms);
         break;
     case AGAIN:
         to_deadline(s);
@@ -368,9 +368,9 @@ static void test_walk(void **unused)
             assert_int_equal(c.call.kind, OWNER_CLOSE);
             closes[c.call.vm - 90]++;
             if (c.call.vm == 91) {
-                sweep_lost(&s.sweep, c.call.ticket, s.now_ms);
+                sweep_lost(&s.sweep, c.call.cookie, s.now_ms);
             } else {
-                const struct owner_answer a = {.ticket = c.call.ticket,
+                const struct owner_answer a = {.cookie = c.call.cookie,
                                                .kind = OWNER_CLOSE,
                                                .code = OWNER_VM,
                                                .vm_id = c.call.vm,

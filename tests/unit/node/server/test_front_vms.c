@@ -45,7 +45,7 @@ static struct owner *make(struct fly_rng *rng)
         .tag = TAG,
         .root_tag = TAG,
         .flights_max = 64,
-        .hold_life_ms = 3000,
+        .earmark_life_ms = 3000,
         .events_max = 64,
         .events_bytes_max = 1 << 16,
         .boot = 7,

@@ -25,7 +25,7 @@ static struct rpc_channel *channel;
 static struct rpc_call *arrived;
 static sem_t arrival;
 static sem_t refusals;
-static uint64_t started[CALLS_MAX]; /* tickets */
+static uint64_t started[CALLS_MAX]; /* cookies */
 static size_t start_count;
 
 static void on_call(void *user, struct rpc_call *call)
@@ -43,11 +43,11 @@ static void on_done(void *user, struct rpc_reply *reply)
     }
 }
 
-static void start(struct front *f, uint64_t ticket, const char *subject)
+static void start(struct front *f, uint64_t cookie, const char *subject)
 {
     (void)f;
     (void)subject;
-    started[start_count++] = ticket;
+    started[start_count++] = cookie;
 }
 
 static void send_part(const char *subject, uint64_t pipeline, bool ahead, uint64_t number)
@@ -97,7 +97,7 @@ static int set_up(void **state)
     states[0] = calloc(1, parts_feature.state_size);
     front = (struct front){.features = features,
                            .states = states,
-                           .served = front_slots_make(TICKET_SERVED, CALLS_MAX)};
+                           .served = front_slots_make(COOKIE_SERVED, CALLS_MAX)};
     parts_feature.create(&front);
     start_count = 0;
     (void)sem_init(&arrival, 0, 0);

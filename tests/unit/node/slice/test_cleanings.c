@@ -37,11 +37,11 @@ static enum slice_code apply(struct command c)
     return effects.results[0].code;
 }
 
-static enum slice_code step(enum care_action action, uint32_t seconds, uint64_t claim)
+static enum slice_code step(enum care_action action, uint32_t seconds, uint64_t lease)
 {
     return apply((struct command){.type = COMMAND_CARE,
                                   .name = "m",
-                                  .care = {.action = action, .seconds = seconds, .claim = claim}});
+                                  .care = {.action = action, .seconds = seconds, .lease = lease}});
 }
 
 /* 0: refused. */
@@ -106,7 +106,7 @@ static void test_only_a_reservation_soils(void **state)
     const uint64_t share = launch(true);
     destroy(share);
     assert_int_equal(slice_use_of(slice, "ana").vms, 1);
-    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_OK);
+    assert_int_equal(step(CARE_LEASE, 10, 1), SLICE_OK);
     assert_int_equal(step(CARE_SUCCEED, 0, 1), SLICE_OK);
     assert_int_equal(care_of(slice).state, CARE_NONE);
     destroy(plain);
@@ -140,11 +140,11 @@ static void test_events_carry_the_care(void **state)
 
     (void)state;
     destroy(launch(true));
-    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_OK);
+    assert_int_equal(step(CARE_LEASE, 10, 1), SLICE_OK);
     assert_int_equal(
         apply((struct command){.type = COMMAND_CARE,
                                .name = "m",
-                               .care = {.action = CARE_FAIL, .claim = 1, .output = "L\xc3\xbc"}}),
+                               .care = {.action = CARE_FAIL, .lease = 1, .output = "L\xc3\xbc"}}),
         SLICE_OK);
     const struct event *e = &effects.events[0];
     assert_int_equal(event_decode(body, event_encode(e, body), 7, 1, &read, NULL), FLY_OK);
@@ -186,7 +186,7 @@ static void expect_cleaning_opens(void)
     restart_from_snapshot();
     assert_int_equal(care_of(slice).state, CARE_CLEANING);
     assert_int_equal(launch(true), 0);
-    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_OK);
+    assert_int_equal(step(CARE_LEASE, 10, 1), SLICE_OK);
     restart_from_snapshot();
     assert_int_equal(step(CARE_SUCCEED, 0, 1), SLICE_OK);
     assert_int_equal(care_of(slice).state, CARE_NONE);
@@ -207,7 +207,7 @@ static void test_a_loss_soils_every_machine(void **state)
     lose_entries();
     restart_from_snapshot();
     assert_int_equal(launch(true), 0);
-    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_REPLAYED);
+    assert_int_equal(step(CARE_LEASE, 10, 1), SLICE_REPLAYED);
     destroy(stays);
     expect_cleaning_opens();
 
@@ -222,12 +222,12 @@ static void test_a_loss_replaces_the_cleanings_of_shares(void **state)
 
     (void)state;
     destroy(launch(true));
-    assert_int_equal(step(CARE_CLAIM, 10, 2), SLICE_OK);
+    assert_int_equal(step(CARE_LEASE, 10, 2), SLICE_OK);
     assert_int_equal(step(CARE_DECLARE, 0, 0), SLICE_OK);
     destroy(plain);
     lose_entries();
     restart_from_snapshot();
-    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_REPLAYED);
+    assert_int_equal(step(CARE_LEASE, 10, 1), SLICE_REPLAYED);
     assert_int_equal(step(CARE_GIVE_UP, 0, 2), SLICE_OK);
     expect_cleaning_opens();
 }
@@ -302,7 +302,7 @@ static void test_a_full_table_closes_the_machine(void **state)
     assert_int_equal(launch(true), 0);
     destroy(stays);
     assert_int_equal(slice_totals(slice)->share_cleanings, 0);
-    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_OK);
+    assert_int_equal(step(CARE_LEASE, 10, 1), SLICE_OK);
     assert_int_equal(step(CARE_SUCCEED, 0, 1), SLICE_OK);
     assert_int_not_equal(launch(true), 0);
 }
@@ -312,7 +312,7 @@ static void test_snapshots(void **state)
 {
     (void)state;
     (void)overflow_the_table();
-    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_OK);
+    assert_int_equal(step(CARE_LEASE, 10, 1), SLICE_OK);
     struct slice_state *original = slice;
     struct slice_view *view = slice_view_take(slice);
     uint8_t *bytes = malloc(snapshot_size_max(view));

@@ -57,7 +57,7 @@ static void take_over(void)
                                         .tag = TAG,
                                         .root_tag = TAG,
                                         .flights_max = 16,
-                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                         .events_max = 64,
                                         .events_bytes_max = 16384,
                                         .boot = ++term};
@@ -237,7 +237,7 @@ static void test_label_changes_during_a_hold(void **state)
     owner_allow_formats(owner);
     change(OWNER_MACHINE_ADD, 0, "gpu");
     call.commit = false;
-    call.hold = ask(call).hold;
+    call.earmark = ask(call).earmark;
     change(OWNER_MACHINE_DESCRIBE, 0, "ssd");
     call.kind = OWNER_COMMIT;
     assert_int_equal(ask(call).status, FLY_ABORTED);

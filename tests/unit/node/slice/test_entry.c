@@ -86,7 +86,7 @@ static struct command some_command(enum command_type type)
     case COMMAND_CARE:
         memcpy(c.name, "sin-01", 7);
         c.care.action = CARE_FAIL;
-        c.care.claim = 0xc1a1;
+        c.care.lease = 0xc1a1;
         memcpy(c.care.output, "disk is busy", 13);
         return c;
     case COMMAND_MACHINE_EQUIP:
@@ -167,7 +167,7 @@ static struct command some_command(enum command_type type)
         c = some_command(COMMAND_LAUNCH_FOR);
         c.follows = true;
         c.key = key_next(&c.key, 1);
-        c.hold = c.replaces = (struct hold_id){.slice = 0};
+        c.earmark = c.replaces = (struct earmark_id){.slice = 0};
         c.machine = 13;
         return c;
     case COMMAND_CONDITIONAL:
@@ -188,7 +188,7 @@ static struct command some_command(enum command_type type)
     default:
         fail();
     }
-    const struct hold_id hold = {.slice = 3, .term = 2, .boot = UINT64_MAX, .counter = 5};
+    const struct earmark_id earmark = {.slice = 3, .term = 2, .boot = UINT64_MAX, .counter = 5};
     c.key = some_key();
     memcpy(c.subject, "ada", 4);
     if (type == COMMAND_RUN) {
@@ -198,8 +198,8 @@ static struct command some_command(enum command_type type)
     if (type == COMMAND_LAUNCH || type == COMMAND_LAUNCH_FOR || type == COMMAND_RUN ||
         type == COMMAND_BIND) {
         memset(&c.digest, 0x5a, sizeof c.digest);
-        c.hold = hold;
-        c.replaces = hold;
+        c.earmark = earmark;
+        c.replaces = earmark;
         c.replaces.counter = 6;
     }
     if (type == COMMAND_LAUNCH || type == COMMAND_LAUNCH_FOR || type == COMMAND_RUN) {
@@ -209,10 +209,10 @@ static struct command some_command(enum command_type type)
         memcpy(c.name, "web-1", 6);
     }
     if (type == COMMAND_DONE) {
-        c.hold = hold;
+        c.earmark = earmark;
     }
     if (type == COMMAND_CANCEL) {
-        c.replaces = hold;
+        c.replaces = earmark;
     }
     if (type == COMMAND_DONE || type == COMMAND_RELEASE) {
         c.vm = 1234567;

@@ -90,7 +90,7 @@ static void test_memory_levels_off(void **state)
 
     for (int day = 1; day <= 1000; day++) {
         add_events(&f->ring, PER_DAY);
-        event_expiry_turn(&f->expiry, &f->ring, INCARNATION, day * day_ms);
+        event_expiry_tick(&f->expiry, &f->ring, INCARNATION, day * day_ms);
         plateau = day == EVENT_EXPIRY_DAYS ? resident_bytes(f) : plateau;
         if (day > EVENT_EXPIRY_DAYS && day % 20 == 0) {
             assert_in_range(f->ring.count, EVENT_EXPIRY_DAYS * PER_DAY,
@@ -107,7 +107,7 @@ static void test_an_idle_ring_keeps_its_newest_events(void **state)
 
     add_events(&f->ring, 5000);
     for (int year = 0; year < 3; year++) {
-        event_expiry_turn(&f->expiry, &f->ring, INCARNATION, day_ms * 365 * year);
+        event_expiry_tick(&f->expiry, &f->ring, INCARNATION, day_ms * 365 * year);
         assert_int_equal(f->ring.count, year == 0 ? 5000 : EVENT_EXPIRY_KEPT);
         assert_int_equal(f->ring.last, 5000);
         expect_whole(f);
@@ -119,10 +119,10 @@ static void test_the_events_of_a_new_log_are_new(void **state)
     struct fixture *f = *state;
 
     add_events(&f->ring, 5000);
-    event_expiry_turn(&f->expiry, &f->ring, INCARNATION - 1, 0);
+    event_expiry_tick(&f->expiry, &f->ring, INCARNATION - 1, 0);
     retain_start(&f->ring, 0);
     add_events(&f->ring, 3000);
-    event_expiry_turn(&f->expiry, &f->ring, INCARNATION, EVENT_EXPIRY_DAYS * day_ms);
+    event_expiry_tick(&f->expiry, &f->ring, INCARNATION, EVENT_EXPIRY_DAYS * day_ms);
     assert_int_equal(f->ring.count, 3000);
 }
 

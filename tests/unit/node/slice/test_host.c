@@ -34,7 +34,7 @@ static void on_answer(void *user, const struct owner_answer *answer)
     struct stage *s = user;
 
     assert_true(answer->code == OWNER_VM || answer->code == OWNER_DONE_OK);
-    s->vms[answer->ticket % FLOCK] = answer->vm_id;
+    s->vms[answer->cookie % FLOCK] = answer->vm_id;
     s->answers++;
 }
 
@@ -86,7 +86,7 @@ static void on_closed(void *user)
 
 static void turn(struct stage *s)
 {
-    host_turn(s->host, host_now());
+    host_tick(s->host, host_now());
     uv_run(&s->room->loop, UV_RUN_NOWAIT);
 }
 
@@ -132,7 +132,7 @@ static void ask(struct stage *s, uint32_t count, const struct owner_call *like)
         struct owner_call c = *like;
         fly_store_u32(random, (uint32_t)++number);
         key_mint(&c.key, TAG, (uint32_t)(host_now().wall_ms / 1000), random);
-        c.ticket = i;
+        c.cookie = i;
         c.vm = s->vms[i];
         host_call(s->host, &c, host_now());
     }

@@ -143,7 +143,7 @@ static void join(void)
                                         .tag = tag,
                                         .root_tag = 1,
                                         .flights_max = 2 * RECONCILE_WAITING_MAX,
-                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                         .events_max = 4 * ROWS,
                                         .events_bytes_max = 4 * ROWS * 256,
                                         .boot = tag};
@@ -171,7 +171,7 @@ static void pass_time(int64_t ms)
         world.now.boot_ms += STEP_MS;
         world.now.wall_ms += STEP_MS;
         for (uint32_t i = 0; i < world.members.count; i++) {
-            rounds_turn(&world.peers[i]->rounds, world.now);
+            rounds_tick(&world.peers[i]->rounds, world.now);
             commit(world.peers[i]);
         }
         uint32_t machines = 0;
@@ -251,7 +251,7 @@ static void test_many_joins_move_each_machine_once(void **state)
     assert_in_range(world.refreshes, PEERS, 3 * PEERS);
 }
 
-static void test_machines_wait_for_a_peer_that_claims_none(void **state)
+static void test_machines_wait_for_a_peer_that_bids_for_none(void **state)
 {
     (void)state;
     join();
@@ -301,7 +301,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_many_joins_move_each_machine_once, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_machines_wait_for_a_peer_that_claims_none, set_up,
+        cmocka_unit_test_setup_teardown(test_machines_wait_for_a_peer_that_bids_for_none, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_an_own_row_waits_for_the_teams_in_the_file, set_up,
                                         tear_down),

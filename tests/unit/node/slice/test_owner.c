@@ -15,7 +15,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
-enum { TAG = 0x111111, OTHER = 0x222222, STEPS_MAX = 28, HOLDS = 16, FOREIGN = 8, NAMES = 128 };
+enum { TAG = 0x111111, OTHER = 0x222222, STEPS_MAX = 28, EARMARKS = 16, FOREIGN = 8, NAMES = 128 };
 
 #define WALL_MS INT64_C(1800000000000)
 #define GB UINT64_C(1000000000)
@@ -46,8 +46,8 @@ struct step {
     int key;
     bool commit;
     uint32_t cores; /* 0: 2 */
-    int hold; /* slot: filled by HELD, used by COMMIT, CLOSE, BIND, DONE; from FOREIGN on: made
-                 elsewhere */
+    int earmark; /* slot: filled by EARMARKED, used by COMMIT, CLOSE, BIND, DONE; from FOREIGN on:
+                 made elsewhere */
     int replaces;
     int vm; /* DESTROY, DONE, RELEASE: id of the VM that call `vm` was answered with */
     int as; /* name of the call, a letter */
@@ -58,12 +58,12 @@ struct step {
     uint64_t seq;       /* LOSS */
     bool only_cordoned; /* ELSEWHERE, because of nothing but the cordon */
     int64_t ms;
-    bool runs;           /* OPEN, HOLD: with a workload */
-    bool no_folder;      /* OPEN, HOLD: the host lacks the workload's folder */
+    bool runs;           /* OPEN, EARMARK: with a workload */
+    bool no_folder;      /* OPEN, EARMARK: the host lacks the workload's folder */
     bool only_folder;    /* ELSEWHERE, because of nothing but that */
-    bool lacks;          /* OPEN, HOLD: the host lacks something else */
+    bool lacks;          /* OPEN, EARMARK: the host lacks something else */
     bool only_lack;      /* ELSEWHERE, because of nothing but that */
-    bool busy_host;      /* OPEN, HOLD: the host takes nothing now */
+    bool busy_host;      /* OPEN, EARMARK: the host takes nothing now */
     enum vm_want want;   /* WANT */
     enum vm_state state; /* OBSERVE */
     uint32_t turn;       /* WANT, OBSERVE */
@@ -105,8 +105,8 @@ struct scenario {
     }
 /* The answer comes at once, and nothing is logged. */
 #define STAYS(state_) .expect = OWNER_VM, .replayed = true, .is = VM_##state_
-#define BOUND_TO(key_, hold_)                                                                      \
-    CALL(BIND, key_, .hold = hold_, .as = 'B'), {.op = LOG}, ANSWER('B', BOUND)
+#define BOUND_TO(key_, earmark_)                                                                   \
+    CALL(BIND, key_, .earmark = earmark_, .as = 'B'), {.op = LOG}, ANSWER('B', BOUND)
 
 /* The slice has one machine of 4 cores. Keys but AWAY are at home. */
 static const struct scenario scenarios[] = {
@@ -137,61 +137,61 @@ static const struct scenario scenarios[] = {
       CALL(OPEN, K1, .commit = true, .expect = OWNER_VM, .replayed = true)}},
 
     /* --- Open and Commit apart: 4.3 --- */
-    {"a hold keeps its room and becomes the VM",
-     {CALL(OPEN, K1, .cores = 3, .hold = 1, .expect = OWNER_HELD),
+    {"an earmark keeps its room and becomes the VM",
+     {CALL(OPEN, K1, .cores = 3, .earmark = 1, .expect = OWNER_EARMARKED),
       CALL(OPEN, K2, .commit = true, .cores = 2, .expect = OWNER_ELSEWHERE),
-      CALL(COMMIT, K1, .hold = 1, .as = 'a'),
+      CALL(COMMIT, K1, .earmark = 1, .as = 'a'),
       {.op = LOG},
       ANSWER('a', VM)}},
     {"Commit again after the VM is there: the VM, replayed",
-     {CALL(OPEN, K1, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, K1, .hold = 1, .as = 'a'),
+     {CALL(OPEN, K1, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, K1, .earmark = 1, .as = 'a'),
       {.op = LOG},
       ANSWER('a', VM),
-      CALL(COMMIT, K1, .hold = 1, .expect = OWNER_VM, .replayed = true)}},
-    {"a hold ends with its time, and is dead then for ever",
-     {CALL(OPEN, K1, .cores = 4, .hold = 1, .expect = OWNER_HELD),
+      CALL(COMMIT, K1, .earmark = 1, .expect = OWNER_VM, .replayed = true)}},
+    {"an earmark ends with its time, and is dead then for ever",
+     {CALL(OPEN, K1, .cores = 4, .earmark = 1, .expect = OWNER_EARMARKED),
       {.op = WAIT, .ms = 2999},
       CALL(OPEN, K2, .expect = OWNER_ELSEWHERE),
       {.op = WAIT, .ms = 1},
-      CALL(COMMIT, K1, .hold = 1, .expect = OWNER_DEAD),
-      CALL(OPEN, K2, .expect = OWNER_HELD)}},
+      CALL(COMMIT, K1, .earmark = 1, .expect = OWNER_DEAD),
+      CALL(OPEN, K2, .expect = OWNER_EARMARKED)}},
     {"a commit that is proposed does not expire",
-     {CALL(OPEN, K1, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, K1, .hold = 1, .as = 'a'),
+     {CALL(OPEN, K1, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, K1, .earmark = 1, .as = 'a'),
       {.op = PROPOSE},
       {.op = WAIT, .ms = 60000},
       SILENCE('a'),
       {.op = APPLY},
       ANSWER('a', VM)}},
-    {"a restart kills every hold",
-     {CALL(OPEN, K1, .hold = 1, .expect = OWNER_HELD),
+    {"a restart kills every earmark",
+     {CALL(OPEN, K1, .earmark = 1, .expect = OWNER_EARMARKED),
       {.op = RESTART},
-      CALL(COMMIT, K1, .hold = 1, .expect = OWNER_DEAD)}},
-    {"a hold id of another key commits nothing",
-     {CALL(OPEN, K1, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, K2, .hold = 1, .expect = OWNER_REFUSED)}},
+      CALL(COMMIT, K1, .earmark = 1, .expect = OWNER_DEAD)}},
+    {"an earmark id of another key commits nothing",
+     {CALL(OPEN, K1, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, K2, .earmark = 1, .expect = OWNER_REFUSED)}},
 
     /* --- home does not host: 4.5 --- */
-    {"Hold for a key of another home, then Commit",
-     {CALL(HOLD, AWAY, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 1, .as = 'a'),
+    {"Earmark for a key of another home, then Commit",
+     {CALL(EARMARK, AWAY, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 1, .as = 'a'),
       {.op = LOG},
       ANSWER('a', VM)}},
-    {"Bind is durable before it is answered, then the key is the hold's",
-     {CALL(BIND, K1, .hold = FOREIGN, .as = 'a'),
+    {"Bind is durable before it is answered, then the key is the earmark's",
+     {CALL(BIND, K1, .earmark = FOREIGN, .as = 'a'),
       SILENCE('a'),
       {.op = LOG},
       ANSWER('a', BOUND),
       CALL(OPEN, K1, .commit = true, .expect = OWNER_BOUND)}},
     {"Bind of what is bound so already is a success",
-     {BOUND_TO(K1, FOREIGN), CALL(BIND, K1, .hold = FOREIGN, .expect = OWNER_BOUND)}},
+     {BOUND_TO(K1, FOREIGN), CALL(BIND, K1, .earmark = FOREIGN, .expect = OWNER_BOUND)}},
     {"Bind is accepted only if the key is unbound",
-     {BOUND_TO(K1, FOREIGN), CALL(BIND, K1, .hold = FOREIGN + 1, .expect = OWNER_BOUND),
+     {BOUND_TO(K1, FOREIGN), CALL(BIND, K1, .earmark = FOREIGN + 1, .expect = OWNER_BOUND),
       CALL(OPEN, K1, .commit = true, .replaces = FOREIGN + 1, .expect = OWNER_BOUND)}},
-    {"a hold that Close proved dead may be replaced by another",
+    {"an earmark that Close proved dead may be replaced by another",
      {BOUND_TO(K1, FOREIGN),
-      CALL(BIND, K1, .hold = FOREIGN + 1, .replaces = FOREIGN, .as = 'a'),
+      CALL(BIND, K1, .earmark = FOREIGN + 1, .replaces = FOREIGN, .as = 'a'),
       {.op = LOG},
       ANSWER('a', BOUND),
       CALL(OPEN, K1, .replaces = FOREIGN, .expect = OWNER_BOUND)}},
@@ -200,73 +200,73 @@ static const struct scenario scenarios[] = {
       CALL(OPEN, K1, .commit = true, .replaces = FOREIGN, .as = 'a'),
       {.op = LOG},
       ANSWER('a', VM),
-      CALL(BIND, K1, .hold = FOREIGN + 1, .replaces = FOREIGN, .expect = OWNER_VM,
+      CALL(BIND, K1, .earmark = FOREIGN + 1, .replaces = FOREIGN, .expect = OWNER_VM,
            .replayed = true)}},
     {"a late Bind finds the VM that home made",
-     {LAUNCH(K1, 'a'), CALL(BIND, K1, .hold = FOREIGN, .expect = OWNER_VM, .replayed = true)}},
-    {"a hold of this slice is not bound to here",
-     {CALL(HOLD, K1, .hold = 1, .expect = OWNER_HELD),
-      CALL(BIND, K1, .hold = 1, .expect = OWNER_REFUSED)}},
+     {LAUNCH(K1, 'a'), CALL(BIND, K1, .earmark = FOREIGN, .expect = OWNER_VM, .replayed = true)}},
+    {"an earmark of this slice is not bound to here",
+     {CALL(EARMARK, K1, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(BIND, K1, .earmark = 1, .expect = OWNER_REFUSED)}},
     {"Done at home: the key says where its VM is",
      {BOUND_TO(K1, FOREIGN),
       LAUNCH(K2, 'x'),
-      CALL(DONE, K1, .hold = FOREIGN, .vm = 'x', .as = 'a'),
+      CALL(DONE, K1, .earmark = FOREIGN, .vm = 'x', .as = 'a'),
       {.op = LOG},
       ANSWER('a', DONE_OK),
       CALL(OPEN, K1, .commit = true, .expect = OWNER_VM_ELSEWHERE, .replayed = true),
-      CALL(DONE, K1, .hold = FOREIGN, .vm = 'x', .expect = OWNER_DONE_OK)}},
-    {"Done of another hold than the bound one changes nothing",
+      CALL(DONE, K1, .earmark = FOREIGN, .vm = 'x', .expect = OWNER_DONE_OK)}},
+    {"Done of another earmark than the bound one changes nothing",
      {BOUND_TO(K1, FOREIGN), LAUNCH(K2, 'x'),
-      CALL(DONE, K1, .hold = FOREIGN + 1, .vm = 'x', .expect = OWNER_NOT_FOUND),
+      CALL(DONE, K1, .earmark = FOREIGN + 1, .vm = 'x', .expect = OWNER_NOT_FOUND),
       CALL(OPEN, K1, .expect = OWNER_BOUND)}},
 
     /* --- another try: 4.6 --- */
-    {"Close of a hold kills it and gives its room back",
-     {CALL(HOLD, AWAY, .cores = 4, .hold = 1, .expect = OWNER_HELD),
-      CALL(CLOSE, AWAY, .hold = 1, .expect = OWNER_DEAD),
-      CALL(COMMIT, AWAY, .hold = 1, .expect = OWNER_DEAD),
-      CALL(OPEN, K1, .cores = 4, .expect = OWNER_HELD)}},
+    {"Close of an earmark kills it and gives its room back",
+     {CALL(EARMARK, AWAY, .cores = 4, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(CLOSE, AWAY, .earmark = 1, .expect = OWNER_DEAD),
+      CALL(COMMIT, AWAY, .earmark = 1, .expect = OWNER_DEAD),
+      CALL(OPEN, K1, .cores = 4, .expect = OWNER_EARMARKED)}},
     {"Close of what became a VM tells the VM",
-     {CALL(HOLD, AWAY, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 1, .as = 'a'),
+     {CALL(EARMARK, AWAY, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 1, .as = 'a'),
       {.op = LOG},
       ANSWER('a', VM),
-      CALL(CLOSE, AWAY, .hold = 1, .expect = OWNER_VM, .replayed = true)}},
+      CALL(CLOSE, AWAY, .earmark = 1, .expect = OWNER_VM, .replayed = true)}},
     {"Close of a proposed commit waits for its outcome",
-     {CALL(HOLD, AWAY, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 1, .as = 'a'),
+     {CALL(EARMARK, AWAY, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 1, .as = 'a'),
       {.op = PROPOSE},
-      CALL(CLOSE, AWAY, .hold = 1, .as = 'c'),
+      CALL(CLOSE, AWAY, .earmark = 1, .as = 'c'),
       SILENCE('c'),
       {.op = APPLY},
       ANSWER('a', VM),
       REPLAYED('c', VM)}},
     {"Close of a commit that is refused before submission: DEAD",
-     {CALL(HOLD, AWAY, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 1, .as = 'a'),
-      CALL(CLOSE, AWAY, .hold = 1, .as = 'c'),
+     {CALL(EARMARK, AWAY, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 1, .as = 'a'),
+      CALL(CLOSE, AWAY, .earmark = 1, .as = 'c'),
       {.op = REFUSE},
       ANSWER('a', REFUSED),
       ANSWER('c', DEAD),
-      CALL(COMMIT, AWAY, .hold = 1, .expect = OWNER_DEAD)}},
+      CALL(COMMIT, AWAY, .earmark = 1, .expect = OWNER_DEAD)}},
     {"Close of a commit whose outcome is not known: UNKNOWN",
-     {CALL(HOLD, AWAY, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 1, .as = 'a'),
+     {CALL(EARMARK, AWAY, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 1, .as = 'a'),
       {.op = PROPOSE},
-      CALL(CLOSE, AWAY, .hold = 1, .as = 'c'),
+      CALL(CLOSE, AWAY, .earmark = 1, .as = 'c'),
       {.op = FAIL},
       ANSWER('a', UNKNOWN),
       ANSWER('c', UNKNOWN)}},
     {"Close after a restart: the log knows the VM",
-     {CALL(HOLD, AWAY, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 1, .as = 'a'),
+     {CALL(EARMARK, AWAY, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 1, .as = 'a'),
       {.op = LOG},
       ANSWER('a', VM),
       {.op = RESTART},
-      CALL(CLOSE, AWAY, .hold = 1, .expect = OWNER_VM, .replayed = true)}},
+      CALL(CLOSE, AWAY, .earmark = 1, .expect = OWNER_VM, .replayed = true)}},
     {"Close of a VM that is forgotten says so: DEAD would make a second VM",
-     {CALL(HOLD, AWAY, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 1, .as = 'a'),
+     {CALL(EARMARK, AWAY, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 1, .as = 'a'),
       {.op = LOG},
       ANSWER('a', VM),
       CALL(DESTROY, AWAY, .vm = 'a', .as = 'd'),
@@ -274,22 +274,22 @@ static const struct scenario scenarios[] = {
       ANSWER('d', VM),
       {.op = WAIT, .ms = SLICE_KEY_LIFE_MS},
       LAUNCH(HASHED, 'x'),
-      CALL(CLOSE, AWAY, .hold = 1, .expect = OWNER_KEY_EXPIRED),
-      CALL(COMMIT, AWAY, .hold = 1, .expect = OWNER_KEY_EXPIRED)}},
+      CALL(CLOSE, AWAY, .earmark = 1, .expect = OWNER_KEY_EXPIRED),
+      CALL(COMMIT, AWAY, .earmark = 1, .expect = OWNER_KEY_EXPIRED)}},
 
     /* --- the log: 4.7 --- */
     {"refused before submission is REFUSED, and nothing is held",
      {CALL(OPEN, K1, .commit = true, .cores = 4, .as = 'a'),
       {.op = REFUSE},
       ANSWER('a', REFUSED),
-      CALL(OPEN, K2, .cores = 4, .expect = OWNER_HELD)}},
+      CALL(OPEN, K2, .cores = 4, .expect = OWNER_EARMARKED)}},
     {"failed after submission is UNKNOWN, and no key is spoken of again",
      {CALL(OPEN, K1, .commit = true, .as = 'a'),
       {.op = PROPOSE},
       {.op = FAIL},
       ANSWER('a', UNKNOWN),
       CALL(OPEN, K1, .commit = true, .expect = OWNER_REFUSED),
-      CALL(CLOSE, K1, .hold = FOREIGN, .expect = OWNER_REFUSED)}},
+      CALL(CLOSE, K1, .earmark = FOREIGN, .expect = OWNER_REFUSED)}},
     {"what did not leave when the disk failed is REFUSED",
      {CALL(OPEN, K1, .commit = true, .as = 'a'),
       {.op = PROPOSE},
@@ -304,24 +304,24 @@ static const struct scenario scenarios[] = {
       {.op = LOG},
       ANSWER('a', CANCELLED),
       CALL(OPEN, K1, .commit = true, .expect = OWNER_CANCELLED),
-      CALL(BIND, K1, .hold = FOREIGN, .expect = OWNER_CANCELLED),
+      CALL(BIND, K1, .earmark = FOREIGN, .expect = OWNER_CANCELLED),
       CALL(CANCEL, K1, .expect = OWNER_CANCELLED, .replayed = true)}},
     {"cancel of a key that has its VM tells the VM",
      {LAUNCH(K1, 'a'), CALL(CANCEL, K1, .expect = OWNER_VM, .replayed = true)}},
-    {"cancel ends a hold at home",
-     {CALL(OPEN, K1, .cores = 4, .hold = 1, .expect = OWNER_HELD),
+    {"cancel ends an earmark at home",
+     {CALL(OPEN, K1, .cores = 4, .earmark = 1, .expect = OWNER_EARMARKED),
       CALL(CANCEL, K1, .as = 'a'),
       {.op = LOG},
       ANSWER('a', CANCELLED),
-      CALL(COMMIT, K1, .hold = 1, .expect = OWNER_DEAD),
-      CALL(OPEN, K2, .cores = 4, .expect = OWNER_HELD)}},
+      CALL(COMMIT, K1, .earmark = 1, .expect = OWNER_DEAD),
+      CALL(OPEN, K2, .cores = 4, .expect = OWNER_EARMARKED)}},
     {"cancel waits its turn behind a launch that is proposed",
      {CALL(OPEN, K1, .commit = true, .as = 'a'),
       {.op = PROPOSE},
       CALL(CANCEL, K1, .expect = OWNER_BUSY),
       {.op = APPLY},
       ANSWER('a', VM)}},
-    {"cancel of a bound key needs the proof that its hold is dead",
+    {"cancel of a bound key needs the proof that its earmark is dead",
      {BOUND_TO(K1, FOREIGN),
       CALL(CANCEL, K1, .expect = OWNER_BOUND),
       CALL(CANCEL, K1, .replaces = FOREIGN, .as = 'a'),
@@ -337,8 +337,8 @@ static const struct scenario scenarios[] = {
     /* --- life of a key: 4.9 --- */
     {"an older minted key without a record is expired, never new",
      {CALL(OPEN, OLD, .commit = true, .expect = OWNER_KEY_EXPIRED),
-      CALL(HOLD, OLD, .expect = OWNER_KEY_EXPIRED),
-      CALL(BIND, OLD, .hold = FOREIGN, .expect = OWNER_KEY_EXPIRED)}},
+      CALL(EARMARK, OLD, .expect = OWNER_KEY_EXPIRED),
+      CALL(BIND, OLD, .earmark = FOREIGN, .expect = OWNER_KEY_EXPIRED)}},
     {"a key from the future is refused",
      {CALL(OPEN, FUTURE, .commit = true, .expect = OWNER_KEY_INVALID)}},
     {"a destroyed VM's key answers for 15 minutes, then it is expired",
@@ -362,7 +362,7 @@ static const struct scenario scenarios[] = {
      {BOUND_TO(K1, FOREIGN),
       LAUNCH(K2, 'x'),
       CALL(RELEASE, K1, .vm = 'x', .expect = OWNER_NOT_FOUND),
-      CALL(DONE, K1, .hold = FOREIGN, .vm = 'x', .as = 'a'),
+      CALL(DONE, K1, .earmark = FOREIGN, .vm = 'x', .as = 'a'),
       {.op = LOG},
       ANSWER('a', DONE_OK),
       CALL(RELEASE, K1, .vm = 'x', .as = 'r'),
@@ -379,24 +379,24 @@ static const struct scenario scenarios[] = {
      {LAUNCH(K1, 'a'),
       {.op = MUTE},
       CALL(OPEN, K1, .commit = true, .expect = OWNER_REFUSED),
-      CALL(HOLD, AWAY, .expect = OWNER_REFUSED),
-      CALL(COMMIT, K1, .hold = FOREIGN, .expect = OWNER_REFUSED),
-      CALL(CLOSE, K1, .hold = FOREIGN, .expect = OWNER_REFUSED),
-      CALL(BIND, K2, .hold = FOREIGN, .expect = OWNER_REFUSED),
-      CALL(DONE, K2, .hold = FOREIGN, .vm = 'a', .expect = OWNER_REFUSED),
+      CALL(EARMARK, AWAY, .expect = OWNER_REFUSED),
+      CALL(COMMIT, K1, .earmark = FOREIGN, .expect = OWNER_REFUSED),
+      CALL(CLOSE, K1, .earmark = FOREIGN, .expect = OWNER_REFUSED),
+      CALL(BIND, K2, .earmark = FOREIGN, .expect = OWNER_REFUSED),
+      CALL(DONE, K2, .earmark = FOREIGN, .vm = 'a', .expect = OWNER_REFUSED),
       CALL(CANCEL, K2, .expect = OWNER_REFUSED),
       CALL(RELEASE, K1, .vm = 'a', .expect = OWNER_REFUSED),
       CALL(DESTROY, K1, .vm = 'a', .expect = OWNER_REFUSED),
       CALL(MACHINE, 0, .change = OWNER_MACHINE_CORDON, .expect = OWNER_REFUSED),
       {.op = SPEAK},
       CALL(OPEN, K1, .commit = true, .expect = OWNER_VM, .replayed = true)}},
-    {"quarantine ends holds, refuses what waits, and is silent about what is proposed",
-     {CALL(OPEN, K1, .cores = 1, .hold = 1, .expect = OWNER_HELD),
+    {"quarantine ends earmarks, refuses what waits, and is silent about what is proposed",
+     {CALL(OPEN, K1, .cores = 1, .earmark = 1, .expect = OWNER_EARMARKED),
       CALL(OPEN, K2, .commit = true, .cores = 1, .as = 'b'),
       {.op = PROPOSE},
-      CALL(HOLD, AWAY, .cores = 1, .hold = 2, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 2, .as = 'c'),
-      CALL(CLOSE, AWAY, .hold = 2, .as = 'd'),
+      CALL(EARMARK, AWAY, .cores = 1, .earmark = 2, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 2, .as = 'c'),
+      CALL(CLOSE, AWAY, .earmark = 2, .as = 'd'),
       {.op = MUTE},
       ANSWER('b', UNKNOWN),
       ANSWER('c', REFUSED),
@@ -404,8 +404,8 @@ static const struct scenario scenarios[] = {
       {.op = APPLY},
       {.op = SPEAK},
       CALL(OPEN, K2, .commit = true, .cores = 1, .expect = OWNER_VM, .replayed = true),
-      CALL(COMMIT, K1, .hold = 1, .expect = OWNER_DEAD),
-      CALL(OPEN, K3, .cores = 3, .expect = OWNER_HELD)}},
+      CALL(COMMIT, K1, .earmark = 1, .expect = OWNER_DEAD),
+      CALL(OPEN, K3, .cores = 3, .expect = OWNER_EARMARKED)}},
     {"an accepted loss: no number and no key of before is used again",
      {LAUNCH(K1, 'a'),
       {.op = MUTE},
@@ -429,7 +429,7 @@ static const struct scenario scenarios[] = {
       {.op = SPEAK},
       CALL(OPEN, K1, .commit = true, .expect = OWNER_BOUND),
       CALL(OPEN, K1, .commit = true, .replaces = FOREIGN, .expect = OWNER_KEY_EXPIRED),
-      CALL(BIND, K1, .hold = FOREIGN + 1, .replaces = FOREIGN, .expect = OWNER_KEY_EXPIRED),
+      CALL(BIND, K1, .earmark = FOREIGN + 1, .replaces = FOREIGN, .expect = OWNER_KEY_EXPIRED),
       CALL(CANCEL, K1, .replaces = FOREIGN, .as = 'c'),
       {.op = LOG},
       ANSWER('c', CANCELLED)}},
@@ -443,10 +443,10 @@ static const struct scenario scenarios[] = {
       {.op = LOG},
       ANSWER('d', VM),
       CALL(DESTROY, K1, .vm = 'a', .expect = OWNER_VM, .replayed = true),
-      CALL(OPEN, K2, .cores = 4, .expect = OWNER_HELD)}},
+      CALL(OPEN, K2, .cores = 4, .expect = OWNER_EARMARKED)}},
     {"destroy of a VM that never was", {CALL(DESTROY, K1, .expect = OWNER_NOT_FOUND)}},
     {"a machine does not shrink below what was promised of it",
-     {CALL(OPEN, K1, .cores = 3, .expect = OWNER_HELD),
+     {CALL(OPEN, K1, .cores = 3, .expect = OWNER_EARMARKED),
       CALL(MACHINE, 0, .change = OWNER_MACHINE_RESIZE, .cores = 2, .expect = OWNER_REFUSED),
       CALL(MACHINE, 0, .change = OWNER_MACHINE_REMOVE, .expect = OWNER_REFUSED)}},
     {"what a shrinking machine is about to lose is not promised",
@@ -454,13 +454,13 @@ static const struct scenario scenarios[] = {
       CALL(OPEN, K1, .cores = 3, .expect = OWNER_ELSEWHERE),
       {.op = LOG},
       ANSWER('m', DONE_OK),
-      CALL(OPEN, K1, .cores = 2, .expect = OWNER_HELD)}},
-    {"a cordoned machine gets no new VM and no hold, whatever room it has",
+      CALL(OPEN, K1, .cores = 2, .expect = OWNER_EARMARKED)}},
+    {"a cordoned machine gets no new VM and no earmark, whatever room it has",
      {CALL(MACHINE, 0, .change = OWNER_MACHINE_CORDON, .as = 'm'),
       {.op = LOG},
       ANSWER('m', DONE_OK),
       CALL(OPEN, K1, .commit = true, .expect = OWNER_ELSEWHERE, .only_cordoned = true),
-      CALL(HOLD, AWAY, .expect = OWNER_ELSEWHERE, .only_cordoned = true),
+      CALL(EARMARK, AWAY, .expect = OWNER_ELSEWHERE, .only_cordoned = true),
       CALL(MACHINE, 0, .change = OWNER_MACHINE_CORDON, .as = 'n'),
       {.op = LOG},
       ANSWER('n', DONE_OK),
@@ -469,11 +469,11 @@ static const struct scenario scenarios[] = {
       ANSWER('u', DONE_OK),
       LAUNCH(K1, 'a')}},
     {"what was promised before the cordon goes on",
-     {CALL(OPEN, K1, .cores = 1, .hold = 1, .expect = OWNER_HELD),
+     {CALL(OPEN, K1, .cores = 1, .earmark = 1, .expect = OWNER_EARMARKED),
       CALL(OPEN, K2, .commit = true, .cores = 1, .as = 'b'),
       {.op = PROPOSE},
       CALL(MACHINE, 0, .change = OWNER_MACHINE_CORDON, .as = 'm'),
-      CALL(COMMIT, K1, .hold = 1, .as = 'a'),
+      CALL(COMMIT, K1, .earmark = 1, .as = 'a'),
       {.op = LOG},
       ANSWER('b', VM),
       ANSWER('m', DONE_OK),
@@ -516,16 +516,16 @@ static const struct scenario scenarios[] = {
     {"only the host takes a workload",
      {CALL(OPEN, K1, .commit = true, .runs = true, .expect = OWNER_ELSEWHERE), RUN(K1, 'a'),
       CALL(OPEN, K2, .commit = true, .runs = true, .cores = 3, .expect = OWNER_ELSEWHERE)}},
-    {"a hold for a workload becomes a VM that runs it",
+    {"an earmark for a workload becomes a VM that runs it",
      {{.op = HOST},
-      CALL(HOLD, AWAY, .runs = true, .hold = 1, .expect = OWNER_HELD),
-      CALL(COMMIT, AWAY, .hold = 1, .as = 'a'),
+      CALL(EARMARK, AWAY, .runs = true, .earmark = 1, .expect = OWNER_EARMARKED),
+      CALL(COMMIT, AWAY, .earmark = 1, .as = 'a'),
       BECAME('a', CREATING)}},
     {"without its folder a workload gets no new VM, but is told of the one that it has",
      {{.op = HOST},
       CALL(OPEN, K1, .commit = true, .runs = true, .no_folder = true, .only_folder = true,
            .expect = OWNER_ELSEWHERE),
-      CALL(HOLD, AWAY, .runs = true, .no_folder = true, .only_folder = true,
+      CALL(EARMARK, AWAY, .runs = true, .no_folder = true, .only_folder = true,
            .expect = OWNER_ELSEWHERE),
       CALL(OPEN, K1, .commit = true, .runs = true, .no_folder = true, .cores = 5,
            .expect = OWNER_ELSEWHERE),
@@ -535,7 +535,8 @@ static const struct scenario scenarios[] = {
      {{.op = HOST},
       CALL(OPEN, K1, .commit = true, .runs = true, .lacks = true, .only_lack = true,
            .expect = OWNER_ELSEWHERE),
-      CALL(HOLD, AWAY, .runs = true, .lacks = true, .only_lack = true, .expect = OWNER_ELSEWHERE),
+      CALL(EARMARK, AWAY, .runs = true, .lacks = true, .only_lack = true,
+           .expect = OWNER_ELSEWHERE),
       CALL(OPEN, K1, .commit = true, .runs = true, .lacks = true, .cores = 5,
            .expect = OWNER_ELSEWHERE),
       RUN(K1, 'a'),
@@ -543,7 +544,7 @@ static const struct scenario scenarios[] = {
     {"nor while its host takes nothing",
      {{.op = HOST},
       CALL(OPEN, K1, .commit = true, .runs = true, .busy_host = true, .expect = OWNER_REFUSED),
-      CALL(HOLD, AWAY, .runs = true, .busy_host = true, .expect = OWNER_REFUSED),
+      CALL(EARMARK, AWAY, .runs = true, .busy_host = true, .expect = OWNER_REFUSED),
       RUN(K1, 'a'),
       CALL(OPEN, K1, .commit = true, .runs = true, .busy_host = true, STAYS(CREATING))}},
     {"stop, start and restart; what is so already stays",
@@ -595,7 +596,7 @@ struct stage {
     size_t sizes[STEPS_MAX * 2];
     unsigned log_count;
     unsigned under_way; /* entries of the log that are not applied */
-    struct hold_id holds[HOLDS];
+    struct earmark_id earmarks[EARMARKS];
     struct owner_answer answers[NAMES];
     bool answered[NAMES];
 };
@@ -631,12 +632,12 @@ static void take_answers(struct stage *s)
     struct owner_answer a;
 
     while (owner_next_answer(s->owner, &a)) {
-        assert_in_range(a.ticket, 0, NAMES - 1);
-        if (s->answered[a.ticket]) {
+        assert_in_range(a.cookie, 0, NAMES - 1);
+        if (s->answered[a.cookie]) {
             fail_msg("%s: step %d: a second answer, code %d", s->what, s->at, (int)a.code);
         }
-        s->answered[a.ticket] = true;
-        s->answers[a.ticket] = a;
+        s->answered[a.cookie] = true;
+        s->answers[a.cookie] = a;
     }
 }
 
@@ -675,7 +676,7 @@ static void start(struct stage *s)
     s->under_way = 0;
     assert_false(owner_ready(s->owner));
     owner_lead(s->owner, ++s->term, 42, s->now);
-    struct owner_call early = {.kind = OWNER_OPEN, .ticket = 0, .key = key_of(K1)};
+    struct owner_call early = {.kind = OWNER_OPEN, .cookie = 0, .key = key_of(K1)};
     s->answered[0] = false;
     owner_call(s->owner, &early, s->now); /* 4.7: before an own entry was applied */
     take_answers(s);
@@ -690,11 +691,11 @@ static void start(struct stage *s)
 static void ask(struct stage *s, const struct step *p)
 {
     struct owner_call c = {.kind = p->kind,
-                           .ticket = (uint64_t)p->as,
+                           .cookie = (uint64_t)p->as,
                            .key = key_of(p->key),
                            .commit = p->commit,
-                           .hold = s->holds[p->hold],
-                           .replaces = s->holds[p->replaces],
+                           .earmark = s->earmarks[p->earmark],
+                           .replaces = s->earmarks[p->replaces],
                            .vm = s->answers[p->vm].vm_id,
                            .cores = p->cores == 0 ? 2 : p->cores,
                            .memory_bytes = GB,
@@ -717,11 +718,11 @@ static void ask(struct stage *s, const struct step *p)
         (void)fly_copy_string(c.name, sizeof c.name, "m1");
         c.memory_bytes = 8 * GB;
     }
-    s->answered[c.ticket] = false;
+    s->answered[c.cookie] = false;
     owner_call(s->owner, &c, s->now);
     take_answers(s);
-    if (s->answered[c.ticket] && s->answers[c.ticket].code == OWNER_HELD && p->hold != 0) {
-        s->holds[p->hold] = s->answers[c.ticket].hold;
+    if (s->answered[c.cookie] && s->answers[c.cookie].code == OWNER_EARMARKED && p->earmark != 0) {
+        s->earmarks[p->earmark] = s->answers[c.cookie].earmark;
     }
 }
 
@@ -836,18 +837,18 @@ static void open_stage(struct stage *s, const char *what)
                                    .tag = TAG,
                                    .root_tag = TAG,
                                    .flights_max = 16,
-                                   .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                   .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                    .events_max = 64,
                                    .events_bytes_max = 16384,
                                    .boot = 100},
                         .now = {.boot_ms = 1000, .wall_ms = WALL_MS}};
-    for (int i = FOREIGN; i < HOLDS; i++) {
-        s->holds[i] =
-            (struct hold_id){.slice = OTHER, .term = 1, .boot = 7, .counter = (uint64_t)i};
+    for (int i = FOREIGN; i < EARMARKS; i++) {
+        s->earmarks[i] =
+            (struct earmark_id){.slice = OTHER, .term = 1, .boot = 7, .counter = (uint64_t)i};
     }
     start(s);
     struct owner_call add = {.kind = OWNER_MACHINE,
-                             .ticket = 1,
+                             .cookie = 1,
                              .machine_change = OWNER_MACHINE_ADD,
                              .name = "m1",
                              .region = "SIN",
@@ -895,7 +896,7 @@ static void test_host(void **unused)
     (void)unused;
     open_stage(&s, "host");
     struct owner_call add = {.kind = OWNER_MACHINE,
-                             .ticket = 2,
+                             .cookie = 2,
                              .machine_change = OWNER_MACHINE_ADD,
                              .name = "m2",
                              .region = "SIN",
@@ -925,7 +926,7 @@ static void test_full(void **unused)
     (void)unused;
     open_stage(&s, "full");
     for (uint32_t i = 0; i < 40; i++) {
-        struct owner_call c = {.kind = OWNER_CANCEL, .ticket = 2, .subject = "alice"};
+        struct owner_call c = {.kind = OWNER_CANCEL, .cookie = 2, .subject = "alice"};
         key_mint(&c.key, TAG, (uint32_t)(WALL_MS / 1000) - i, random);
         s.answered[2] = false;
         owner_call(s.owner, &c, s.now);
@@ -945,7 +946,7 @@ static void test_full(void **unused)
 
     open_stage(&s, "full book");
     for (uint32_t i = 0; i < 20; i++) {
-        struct owner_call c = {.kind = OWNER_CANCEL, .ticket = 2 + i, .subject = "alice"};
+        struct owner_call c = {.kind = OWNER_CANCEL, .cookie = 2 + i, .subject = "alice"};
         key_mint(&c.key, TAG, (uint32_t)(WALL_MS / 1000) - i, random);
         owner_call(s.owner, &c, s.now);
         take_answers(&s);

@@ -45,7 +45,7 @@ static void take_over(void)
                                         .tag = TAG,
                                         .root_tag = TAG,
                                         .flights_max = 16,
-                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                         .events_max = 64,
                                         .events_bytes_max = 16384,
                                         .boot = ++term};

@@ -343,9 +343,9 @@ static void a_maintenance_postpones_only_a_failed_cleaning(void **state)
     assert_int_equal(act(COMMAND_DESTROY, launch(0, (struct vm_terms){0})), SLICE_OK);
     const uint64_t vm = book(CALENDAR_MAINTENANCE, 0, HOUR_S);
     assert_int_equal(act(COMMAND_START, vm), SLICE_REPLAYED);
-    care((struct care_step){.action = CARE_CLAIM, .claim = 1, .seconds = 10});
+    care((struct care_step){.action = CARE_LEASE, .lease = 1, .seconds = 10});
     assert_int_equal(act(COMMAND_START, vm), SLICE_REPLAYED);
-    care((struct care_step){.action = CARE_FAIL, .claim = 1});
+    care((struct care_step){.action = CARE_FAIL, .lease = 1});
     assert_int_equal(act(COMMAND_START, vm), SLICE_OK);
     assert_null(slice_next_cleaning(slice, 0));
     assert_int_equal(act(COMMAND_DESTROY, vm), SLICE_OK);

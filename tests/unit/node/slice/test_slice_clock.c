@@ -59,7 +59,7 @@ static void restart(int64_t step_ms)
                                         .tag = TAG,
                                         .root_tag = ROOT_TAG,
                                         .flights_max = 16,
-                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                         .events_max = 64,
                                         .events_bytes_max = 16384,
                                         .boot = ++term};
@@ -397,8 +397,8 @@ static void a_successor_starts_once_whatever_the_clock_said(void **state)
     restart(-TODAY);
     assert_int_equal(call(&c, &again), OWNER_VM);
     assert_int_equal(again, vm);
-    c = successor_call(OWNER_HOLD, vmid_make(ROOT_TAG, 1), timeless_next_s(0));
-    assert_int_equal(call(&c, &vm), OWNER_HELD);
+    c = successor_call(OWNER_EARMARK, vmid_make(ROOT_TAG, 1), timeless_next_s(0));
+    assert_int_equal(call(&c, &vm), OWNER_EARMARKED);
 }
 
 static void a_forgotten_timeless_key_blocks_no_other(void **state)

@@ -21,7 +21,7 @@
 #include "proto/model/vmid.h"
 #include "tests/unit/support/oracle_slice.h"
 
-enum { KEYS = 40, HOLDS = 6, TAG = 0x0a0b0c };
+enum { KEYS = 40, EARMARKS = 6, TAG = 0x0a0b0c };
 
 struct duel {
     const char *what;
@@ -32,7 +32,7 @@ struct duel {
     struct slice_state *state;
     struct oracle *oracle;
     struct fly_key keys[KEYS];
-    struct hold_id holds[HOLDS];
+    struct earmark_id earmarks[EARMARKS];
     int64_t wall_ms;
     int64_t slice_ms;
     uint64_t batch;
@@ -167,9 +167,9 @@ static void random_command(struct duel *d, struct command *c)
     c->key = d->keys[below(d, KEYS)];
     (void)fly_copy_string(c->subject, sizeof c->subject, below(d, 5) == 0 ? "bob" : "alice");
     c->digest.bytes[0] = below(d, 12) == 0;
-    c->hold = d->holds[below(d, HOLDS)];
+    c->earmark = d->earmarks[below(d, EARMARKS)];
     if (below(d, 2) == 0) {
-        c->replaces = d->holds[below(d, HOLDS)];
+        c->replaces = d->earmarks[below(d, EARMARKS)];
     }
     c->vm = some_vm(d);
     c->machine = (uint32_t)below(d, d->config.machines_max + 1);
@@ -389,8 +389,9 @@ static void run(struct duel *d, unsigned steps)
     d->config.hash_seed = d->seed;
     d->state = new_state(d);
     d->oracle = oracle_create(&d->config);
-    for (uint32_t i = 0; i < HOLDS; i++) {
-        d->holds[i] = (struct hold_id){.slice = 1 + i % 3, .term = 1, .boot = 2, .counter = i};
+    for (uint32_t i = 0; i < EARMARKS; i++) {
+        d->earmarks[i] =
+            (struct earmark_id){.slice = 1 + i % 3, .term = 1, .boot = 2, .counter = i};
     }
     for (int i = 0; i < KEYS; i++) {
         new_key(d, &d->keys[i]);

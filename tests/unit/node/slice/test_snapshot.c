@@ -134,15 +134,15 @@ static struct slice_state *some_state(bool workloads)
         apply(s, &w);
     }
     begin(&w, 3000);
-    const struct hold_id hold = {.slice = 7, .term = 1, .boot = 2, .counter = 3};
+    const struct earmark_id earmark = {.slice = 7, .term = 1, .boot = 2, .counter = 3};
     for (unsigned i = 20; i < 22; i++) {
         add(&w, &(struct command){
-                    .type = COMMAND_BIND, .key = key_of(i), .subject = "bob", .hold = hold});
+                    .type = COMMAND_BIND, .key = key_of(i), .subject = "bob", .earmark = earmark});
     }
     add(&w, &(struct command){.type = COMMAND_DONE,
                               .key = key_of(20),
                               .subject = "bob",
-                              .hold = hold,
+                              .earmark = earmark,
                               .vm = vmid_make(7, 4)});
     add(&w, &(struct command){.type = COMMAND_CANCEL, .key = key_of(22), .subject = "bob"});
     add(&w, &(struct command){.type = COMMAND_MACHINE_CORDON, .name = "m1"});

@@ -24,7 +24,7 @@ static const struct owner_config config = {.slice = {.machines_max = 2, .records
                                            .root_tag = 7,
                                            .boot = 1,
                                            .flights_max = 64,
-                                           .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                           .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                            .events_max = 16,
                                            .events_bytes_max = 16384};
 static const struct owner_now now = {1000, NOW_S *INT64_C(1000)};

@@ -51,7 +51,7 @@ static int setup(void **state)
                                         .tag = TAG,
                                         .root_tag = TAG,
                                         .flights_max = 512,
-                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .earmark_life_ms = SLICE_EARMARK_LIFE_MS,
                                         .events_max = 64,
                                         .events_bytes_max = 16384,
                                         .boot = 9};
@@ -86,7 +86,7 @@ static struct owner_call launch_of(uint8_t key, uint32_t count)
 {
     const uint8_t random[FLY_KEY_RANDOM_SIZE] = {key};
     struct owner_call c = {.kind = OWNER_OPEN,
-                           .ticket = key,
+                           .cookie = key,
                            .subject = "ada",
                            .region = "SIN",
                            .cores = 1,

@@ -1,17 +1,17 @@
-#include "node/slice/claims.h"
+#include "node/slice/bids.h"
 
 #include <string.h>
 
 #include "node/inventory/assign.h"
 #include "node/ledger/core/cordons.h"
 #include "node/ledger/core/row_identity.h"
+#include "node/slice/cookie.h"
 #include "node/slice/core/state/calendar.h"
 #include "node/slice/credit.h"
-#include "node/slice/ticket.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 
-enum { LOOKS_MAX = 4096 }; /* in one turn of the event loop */
+enum { LOOKS_MAX = 4096 }; /* in one tick of the event loop */
 
 /* What the last review of a machine has found. */
 enum review { REVIEW_DUE, REVIEW_OPEN, REVIEW_CORDONED };
@@ -30,7 +30,7 @@ static void add_alias(void *user, const struct ledger_entry *e, enum row_relatio
     }
 }
 
-static enum duplicate_action decide(struct claims_pass *pass, const struct reconcile *r,
+static enum duplicate_action decide(struct bids_pass *pass, const struct reconcile *r,
                                     struct ledger_machine identity, struct duplicate_machine m,
                                     bool may_stay_away)
 {
@@ -75,8 +75,7 @@ static bool is_twin(const void *user, uint32_t slice, const struct catalog_machi
 
 /* A new leader's ledger may lack an address that the former leader has logged. Without the ledger's
  * flags, such a twin may be an established one, so it only keeps this machine from opening. */
-static bool has_logged_twin(const struct claims_pass *pass, const struct reconcile *r,
-                            uint32_t slot)
+static bool has_logged_twin(const struct bids_pass *pass, const struct reconcile *r, uint32_t slot)
 {
     const struct ledger *l = r->terms.ledger;
     const struct twin_search search = {
@@ -87,7 +86,7 @@ static bool has_logged_twin(const struct claims_pass *pass, const struct reconci
 
 /* Whether the machine goes to another peer once it is empty. A machine of the cluster's file stays
  * while a slice is silent, because no peer could add it then. */
-static bool leaves(const struct claims_pass *pass, const struct inventory_machine *row)
+static bool leaves(const struct bids_pass *pass, const struct inventory_machine *row)
 {
     return row != NULL && row->elsewhere && !row->unsized &&
            (row->source != INVENTORY_CLUSTER ||
@@ -96,7 +95,7 @@ static bool leaves(const struct claims_pass *pass, const struct inventory_machin
 
 /* The machine's VMs have kept it from taking its row's name, size or peer, and may end at any time.
  */
-static void review_delays(struct claims_pass *pass, const struct reconcile *r, uint32_t slot)
+static void review_delays(struct bids_pass *pass, const struct reconcile *r, uint32_t slot)
 {
     const struct slice_machine *there = slice_machine_at(reconcile_state(r), slot);
     const struct inventory_machine *row = reconcile_row(r, slot);
@@ -119,7 +118,7 @@ static void drop_missed_bookings(const struct reconcile *r, uint32_t slot, struc
 {
     const struct slice_machine *m = slice_machine_at(reconcile_state(r), slot);
     struct owner_call call = {.kind = OWNER_DESTROY,
-                              .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET})};
+                              .cookie = cookie_encode((struct cookie){.kind = COOKIE_QUIET})};
 
     for (uint32_t i = m->vm_count == 0 && m->booked_s == 0 ? m->bookings : 0; i-- > 0;) {
         const struct booking *b = slice_booking_at(reconcile_state(r), slot, i);
@@ -130,8 +129,8 @@ static void drop_missed_bookings(const struct reconcile *r, uint32_t slot, struc
     }
 }
 
-/* The cleaning can be claimed only once an admin has opened the machine. It counts like a VM, so a
- * claim that another slice may still win gets none. */
+/* The cleaning can be leased only once an admin has opened the machine. It counts like a VM, so a
+ * bid that another slice may still win gets none. */
 static void soil_if_restored(const struct reconcile *r, uint32_t slot, struct owner_now now)
 {
     const struct slice_machine *m = slice_machine_at(reconcile_state(r), slot);
@@ -141,7 +140,7 @@ static void soil_if_restored(const struct reconcile *r, uint32_t slot, struct ow
         const struct care_step soil = {.action = CARE_SOIL};
         struct owner_call call = {.kind = OWNER_MACHINE,
                                   .machine_change = OWNER_MACHINE_CARE,
-                                  .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
+                                  .cookie = cookie_encode((struct cookie){.kind = COOKIE_QUIET}),
                                   .care = &soil};
         memcpy(call.name, m->name, sizeof call.name);
         r->access.call(r->access.user, &call, now);
@@ -164,7 +163,7 @@ static void note_closure(struct reconcile *r, uint32_t slot, bool is_held, struc
                                                   : CLOSURE_UNKNOWN);
 }
 
-static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,
+static void review_slot(struct bids_pass *pass, struct reconcile *r, uint32_t slot,
                         struct owner_now now)
 {
     const struct slice_machine *there = slice_machine_at(reconcile_state(r), slot);
@@ -230,7 +229,7 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
 }
 
 /* An admin's cordon reaches the log after the ledger, and perhaps after the machine's review. */
-static void visit_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,
+static void visit_slot(struct bids_pass *pass, struct reconcile *r, uint32_t slot,
                        struct owner_now now)
 {
     const enum review state =
@@ -245,7 +244,7 @@ static void visit_slot(struct claims_pass *pass, struct reconcile *r, uint32_t s
     }
 }
 
-static void review_row(struct claims_pass *pass, struct reconcile *r, size_t place,
+static void review_row(struct bids_pass *pass, struct reconcile *r, size_t place,
                        struct owner_now now)
 {
     const struct inventory_machine *row = &r->inventory->machines[place];
@@ -267,7 +266,7 @@ static void review_row(struct claims_pass *pass, struct reconcile *r, size_t pla
         return;
     }
     const bool of_cluster = row->source == INVENTORY_CLUSTER;
-    if (decide(pass, r, assign_identity(row), m, of_cluster) != DUPLICATE_CLAIM) {
+    if (decide(pass, r, assign_identity(row), m, of_cluster) != DUPLICATE_BID) {
         return;
     }
     /* A cordoned peer has another peer's row only for as long as it has the machine. */
@@ -275,8 +274,8 @@ static void review_row(struct claims_pass *pass, struct reconcile *r, size_t pla
         (pass->misses_peers || assign_slice(pass->moves.peers, row->name) != r->slice)) {
         pass->needs_round = pass->is_outdated = true;
     } else {
-        pass->claimed = true;
-        reconcile_claim(r, place, now);
+        pass->has_bid = true;
+        reconcile_bid(r, place, now);
     }
 }
 
@@ -290,7 +289,7 @@ static bool cluster_has_file(const struct reconcile_terms *terms)
     return terms->has_file || e != NULL;
 }
 
-bool claims_step(struct claims_pass *pass, struct reconcile *r, struct owner_now now)
+bool bids_step(struct bids_pass *pass, struct reconcile *r, struct owner_now now)
 {
     pass->awaits_file = !r->terms.current && cluster_has_file(&r->terms);
     for (uint32_t i = 0; i < LOOKS_MAX && r->waiting < RECONCILE_WAITING_MAX; i++) {
@@ -334,7 +333,7 @@ static void select_related(void *user, const struct ledger_entry *e, bool by_add
 
 /* A cordon holds for a name and for an address. Another slice's copy of a machine matters too, but
  * a machine with such a rival stays due. */
-bool claims_select(struct reconcile *r, uint64_t version)
+bool bids_select(struct reconcile *r, uint64_t version)
 {
     const struct ledger *l = r->terms.ledger;
     struct selection s = {.reconcile = r};
@@ -350,32 +349,32 @@ bool claims_select(struct reconcile *r, uint64_t version)
     return !s.has_row;
 }
 
-bool claims_is_selected(const struct reconcile *r, uint32_t slot)
+bool bids_is_selected(const struct reconcile *r, uint32_t slot)
 {
     return r->reviews[slot] == REVIEW_DUE;
 }
 
-/* --- an admin's cordon of a claim --- */
+/* --- an admin's cordon of a bid --- */
 
-bool claims_mark(struct ledger *l, uint32_t slice, const struct slice_machine *m, bool claiming)
+bool bids_mark(struct ledger *l, uint32_t slice, const struct slice_machine *m, bool bidding)
 {
     const struct ledger_entry *e = ledger_find(l, LEDGER_MACHINE, slice, m->name);
 
     if (!m->cordoned || !machine_is_unused(m) || (e != NULL && (e->flags & LEDGER_HOST) != 0)) {
         return false;
     }
-    if (claiming && e != NULL && (e->flags & (LEDGER_CLOSED | LEDGER_CLAIMED)) == 0 &&
+    if (bidding && e != NULL && (e->flags & (LEDGER_CLOSED | LEDGER_BID)) == 0 &&
         !cordons_hold(l, slice, e->machine)) {
         struct ledger_entry marked = *e;
-        marked.flags |= LEDGER_CLAIMED;
+        marked.flags |= LEDGER_BID;
         marked.stamp++;
         (void)ledger_merge(l, &marked); /* after ledger_put, the next sweep would spare it */
     }
     return true;
 }
 
-enum claims_rival claims_find_rival(const struct ledger *l, const struct catalog *catalog,
-                                    uint32_t slice, const char *name)
+enum bids_rival bids_find_rival(const struct ledger *l, const struct catalog *catalog,
+                                uint32_t slice, const char *name)
 {
     uint32_t holders[2] = {0, 0};
     const uint32_t count = catalog_machine_slices(catalog, name, holders, 2);
@@ -383,9 +382,9 @@ enum claims_rival claims_find_rival(const struct ledger *l, const struct catalog
     const uint32_t preferred = catalog_machine_lookup(catalog, name, &copy);
     const bool is_here = holders[0] == slice || holders[1] == slice;
 
-    if ((is_here && (ledger_flags(l, slice, name) & LEDGER_CLAIMED) != 0) ||
+    if ((is_here && (ledger_flags(l, slice, name) & LEDGER_BID) != 0) ||
         (preferred != 0 && preferred != slice && !copy.cordoned)) {
-        return CLAIMS_RIVAL_MAY_BE_OPEN;
+        return BIDS_RIVAL_MAY_BE_OPEN;
     }
-    return count > (is_here ? 1 : 0) ? CLAIMS_RIVAL_CLOSED : CLAIMS_NO_RIVAL;
+    return count > (is_here ? 1 : 0) ? BIDS_RIVAL_CLOSED : BIDS_NO_RIVAL;
 }
