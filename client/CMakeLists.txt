@@ -20,14 +20,24 @@ fly_library(fly_client GLOB lib/*.c lib/*/*.c LINK fly_rpc fly_nng fly_feed PkgC
 fly_library(fly_project GLOB source/compose/*.c source/detect/*.c source/toml/*.c LINK fly_client PkgConfig::YAML)
 fly_library(fly_commands GLOB */*.c */*/*.c EXCEPT /client/lib/ /client/examples/
     "/client/source/(compose|detect|toml)/"
-    LINK fly_project fly_exec PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
+    LINK fly_project fly_exec PkgConfig::ARCHIVE PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
 add_executable(flyrpc flyrpc.c)
 if(NOT FLY_SANITIZE) # a sanitizer calls sysconf before instrumented code may run
     target_sources(flyrpc PRIVATE flyrpc_cores.c)
 endif()
 target_link_libraries(flyrpc PRIVATE fly_commands fly_options fly_sanitize)
-# The loader searches the libraries in this order for each of OpenSSL's thousands of symbols.
-target_link_options(flyrpc PRIVATE LINKER:--push-state,--no-as-needed,-lcrypto,-lssl,--pop-state)
+# See delay_load/delay_load.h. deploy/debian/control must name those that no other program links.
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
+    find_library(NCURSES_SHARED libncursesw.so.6 REQUIRED) # libncursesw.so is a linker script
+    find_library(TINFO_SHARED libtinfo.so.6 REQUIRED)
+    set(delayed ${SSL_LINK_LIBRARIES} ${ARCHIVE_LINK_LIBRARIES} ${YAML_LINK_LIBRARIES} ${NNG_LIBRARY}
+        ${NCURSES_SHARED} ${TINFO_SHARED})
+    set(write_stubs ${CMAKE_CURRENT_SOURCE_DIR}/delay_load/write_stubs)
+    add_custom_command(OUTPUT stubs.c DEPENDS ${write_stubs} ${delayed}
+        COMMAND ${write_stubs} stubs.c ${CMAKE_READELF} ${delayed})
+    target_sources(flyrpc PRIVATE stubs.c)
+    target_link_options(flyrpc PRIVATE LINKER:--as-needed,--gc-sections,--export-dynamic-symbol=sysconf)
+endif()
 install(TARGETS flyrpc RUNTIME COMPONENT programs)
 
 # link_statically(TARGET LIBRARY...): links these libraries and all that they use, each as an archive
@@ -62,6 +72,6 @@ endfunction()
 add_executable(flyrpc-static EXCLUDE_FROM_ALL flyrpc.c flyrpc_cores.c flyrpc_static.c)
 target_include_directories(flyrpc-static SYSTEM PRIVATE $<TARGET_PROPERTY:fly_commands,INCLUDE_DIRECTORIES>)
 target_link_libraries(flyrpc-static PRIVATE fly_options)
-link_statically(flyrpc-static fly_commands PkgConfig::ARCHIVE lzma zstd z mbedtls mbedx509 mbedcrypto)
+link_statically(flyrpc-static fly_commands lzma zstd z mbedtls mbedx509 mbedcrypto)
 target_link_options(flyrpc-static PRIVATE LINKER:--wrap=dlopen,--wrap=__libc_dlopen_mode
     LINKER:-Map=${CMAKE_BINARY_DIR}/flyrpc-static.map)

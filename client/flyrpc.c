@@ -5,7 +5,6 @@
  * says what is known about it and leaves with 130.
  */
 #include <fcntl.h>
-#include <openssl/crypto.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -140,8 +139,6 @@ static int run_order(Fly__Worker__Order *order, int argc, char **argv)
 int main(int argc, char **argv)
 {
     fly_program_begin("flyrpc");
-    /* The kernel frees OpenSSL's tables at the exit anyway, and far sooner. */
-    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     if (argc == 3 && strcmp(argv[1], DEPLOY_SIDE_UNPACK_WORD) == 0) {
         _exit(deploy_side_unpack_stdin(argv[2])); /* a leak check fails after a change of user */
     }

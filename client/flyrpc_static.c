@@ -7,7 +7,6 @@
 #include <openssl/crypto.h>
 #include <stddef.h>
 
-#include "client/source/image/libarchive.h"
 #include "proto/base/check.h"
 
 /* The linker sends the calls of OpenSSL, and those of the C library itself, to these functions. */
@@ -22,19 +21,9 @@ void *refuse_dlopen(const char *name, int mode)
     return NULL;
 }
 
-/* Takes the place of the function in libarchive.c. */
-const struct libarchive *libarchive_load(void)
-{
-#define LINKED(name) .name = (name),
-    static const struct libarchive functions = {LIBARCHIVE_FUNCTIONS(LINKED)};
-#undef LINKED
-
-    return &functions;
-}
-
 /* nsswitch.conf and openssl.cnf may name modules. The services "files" and "dns" are built in. */
 __attribute__((constructor)) static void ignore_system_modules(void)
 {
     FLY_CHECK(__nss_configure_lookup("hosts", "files dns") == 0);
-    FLY_CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL) == 1);
+    FLY_CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT, NULL) == 1);
 }

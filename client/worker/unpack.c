@@ -1,5 +1,7 @@
 #include "client/worker/unpack.h"
 
+#include <archive.h>
+#include <archive_entry.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -7,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/source/image/libarchive.h"
 #include "proto/base/check.h"
 #include "proto/base/file.h"
 #include "proto/model/archive.h"
@@ -15,7 +16,6 @@
 enum { BLOCK_SIZE = 64 << 10, PATH_MAX_BYTES = 2048 };
 
 struct unpacking {
-    const struct libarchive *lib;
     struct archive *archive;
     int root;
     bool verbatim;    /* see unpack_app_files */
@@ -148,13 +148,13 @@ static enum fly_status put_file(struct unpacking *u, struct archive_entry *entry
                                 const struct place *place)
 {
     static char block[BLOCK_SIZE];
-    const mode_t mode = (u->lib->archive_entry_perm(entry) & S_IXUSR) != 0 ? 0755 : 0644;
+    const mode_t mode = (archive_entry_perm(entry) & S_IXUSR) != 0 ? 0755 : 0644;
     const int fd = openat(place->directory, place->name,
                           O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode);
     enum fly_status status = fd >= 0 ? FLY_OK : refuse_errno(u);
 
     while (status == FLY_OK) { /* libarchive yields no more than the size that was counted */
-        const la_ssize_t size = u->lib->archive_read_data(u->archive, block, sizeof block);
+        const la_ssize_t size = archive_read_data(u->archive, block, sizeof block);
         if (size <= 0) {
             status = size < 0 ? refuse_damaged(u) : FLY_OK;
             break;
@@ -191,9 +191,9 @@ static enum fly_status put_hard_link(struct unpacking *u, const char *target,
 
 static enum fly_status put_at(struct unpacking *u, struct archive_entry *entry, struct place *place)
 {
-    const char *hard_link = u->lib->archive_entry_hardlink(entry);
-    const char *target = u->lib->archive_entry_symlink(entry);
-    const mode_t type = u->lib->archive_entry_filetype(entry);
+    const char *hard_link = archive_entry_hardlink(entry);
+    const char *target = archive_entry_symlink(entry);
+    const mode_t type = archive_entry_filetype(entry);
 
     if (u->verbatim && hard_link != NULL && strcmp(hard_link, u->path) == 0) {
         return FLY_OK; /* tar was given the file twice */
@@ -224,10 +224,10 @@ static enum fly_status put_at(struct unpacking *u, struct archive_entry *entry, 
 /* Omitted entries count too, because skipping them takes time. */
 static enum fly_status put_entry(struct unpacking *u, struct archive_entry *entry)
 {
-    const la_int64_t size = u->lib->archive_entry_size(entry);
+    const la_int64_t size = archive_entry_size(entry);
     struct place place = {.directory = -1};
 
-    u->path = u->lib->archive_entry_pathname(entry);
+    u->path = archive_entry_pathname(entry);
     if (u->path == NULL || size < 0) {
         return refuse_damaged(u);
     }
@@ -246,14 +246,14 @@ static enum fly_status put_entries(struct unpacking *u, int fd)
 {
     enum fly_status status = FLY_OK;
 
-    (void)u->lib->archive_read_support_filter_gzip(u->archive);
-    (void)u->lib->archive_read_support_format_tar(u->archive);
-    if (u->lib->archive_read_open_fd(u->archive, fd, BLOCK_SIZE) != ARCHIVE_OK) {
+    (void)archive_read_support_filter_gzip(u->archive);
+    (void)archive_read_support_format_tar(u->archive);
+    if (archive_read_open_fd(u->archive, fd, BLOCK_SIZE) != ARCHIVE_OK) {
         return refuse_damaged(u);
     }
     while (status == FLY_OK) {
         struct archive_entry *entry = NULL;
-        const int read = u->lib->archive_read_next_header(u->archive, &entry);
+        const int read = archive_read_next_header(u->archive, &entry);
         if (read == ARCHIVE_EOF) {
             break;
         }
@@ -270,10 +270,10 @@ static enum fly_status unpack(struct unpacking *u, int fd)
     if (u->root < 0) {
         return refuse_errno(u);
     }
-    u->archive = u->lib->archive_read_new();
+    u->archive = archive_read_new();
     FLY_CHECK(u->archive != NULL);
     const enum fly_status status = put_entries(u, fd);
-    (void)u->lib->archive_read_free(u->archive);
+    (void)archive_read_free(u->archive);
     (void)close(u->root);
     return status;
 }
@@ -281,13 +281,8 @@ static enum fly_status unpack(struct unpacking *u, int fd)
 static enum fly_status unpack_into(int fd, const char *directory, bool omits_links,
                                    struct fly_error *error)
 {
-    struct unpacking u = {
-        .lib = libarchive_load(), .omits_links = omits_links, .path = directory, .error = error};
+    struct unpacking u = {.omits_links = omits_links, .path = directory, .error = error};
 
-    if (u.lib == NULL) {
-        return fly_error_set(error, FLY_UNAVAILABLE,
-                             "the edge cannot unpack archives: apt install libarchive13");
-    }
     u.root = mkdir(directory, 0755) == 0 ? open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     return unpack(&u, fd);
 }
@@ -304,12 +299,8 @@ enum fly_status unpack_commit(int fd, const char *directory, struct fly_error *e
 
 enum fly_status unpack_app_files(int fd, struct fly_error *error)
 {
-    struct unpacking u = {.lib = libarchive_load(), .verbatim = true, .path = ".", .error = error};
+    struct unpacking u = {.verbatim = true, .path = ".", .error = error};
 
-    if (u.lib == NULL) {
-        return fly_error_set(error, FLY_UNAVAILABLE,
-                             "libarchive is missing: apt install libarchive13");
-    }
     u.root = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     return unpack(&u, fd);
 }

@@ -11,8 +11,8 @@ from pathlib import Path
 
 PRODUCT = ("node", "client", "dash", "gossip", "proto")
 PRIVATE = re.compile(r"(parts|internal|feature_state|shared_state)\.h$")
-# Every program has a main, the journal wraps libc's syscall, and the static client links libarchive.
-SHARED_NAMES = {"main", "syscall", "libarchive_load"}
+# Every program has a main, and the journal wraps libc's syscall.
+SHARED_NAMES = {"main", "syscall"}
 PLATFORM_PROGRAMS = {"node/flynode.c", "node/flyagent.c"}
 # The platform's hooks receive the node, whose members the loop declares.
 SHARED_PRIVATE = {("node/platform", "node/loop/node_parts.h")}

@@ -22,6 +22,7 @@ enum { PAIRS_FIRST = TOP_STYLES + 1, ESCAPE_WAIT_MS = 25 };
 
 struct top_terminal {
     SCREEN *curses;
+    WINDOW *window; /* not stdscr, because ncurses is loaded too late for its variables */
     struct top_screen screen;
     struct top_cell *shown; /* as the terminal has it */
     enum top_palette palette;
@@ -124,7 +125,7 @@ static void set_palette(struct top_terminal *t, enum top_palette palette)
         (void)init_pair((short)(style + 1), colour_of(style, safe), -1);
     }
     for (int i = 0; i < TOP_HEATS; i++) {
-        t->heat[i] = COLORS >= 256 ? heat_256[safe][i] : heat_8[safe][i];
+        t->heat[i] = tigetnum("colors") >= 256 ? heat_256[safe][i] : heat_8[safe][i];
     }
     memset(t->shown, 0xff, (size_t)t->screen.rows * t->screen.columns * sizeof *t->shown);
 }
@@ -134,7 +135,7 @@ static short pair_of(struct top_terminal *t, uint8_t ink, uint8_t paper)
     short *pair = &t->pairs[ink][paper];
 
     if (*pair == 0) {
-        if (t->pair_next >= COLOR_PAIRS) {
+        if (t->pair_next >= tigetnum("pairs")) {
             return t
                 ->pairs[ink][TOP_HEAT_NONE]; /* a terminal with few of them loses the lower one */
         }
@@ -160,7 +161,8 @@ static void put_cell(struct top_terminal *t, uint32_t row, uint32_t column,
         pair = (short)(cell->style + 1);
     }
     if (setcchar(&wide, text, attributes, pair, NULL) == OK) {
-        (void)mvadd_wch((int)row, (int)column, &wide); /* ERR at the last cell of all: it stands */
+        (void)mvwadd_wch(t->window, (int)row, (int)column,
+                         &wide); /* ERR at the last cell of all: it stands */
     }
 }
 
@@ -182,7 +184,7 @@ void top_terminal_show(struct top_terminal *t, enum top_palette palette)
             }
         }
     }
-    (void)refresh();
+    (void)wrefresh(t->window);
 }
 
 struct top_screen *top_terminal_screen(struct top_terminal *t)
@@ -195,7 +197,7 @@ static bool take_size(struct top_terminal *t)
     int rows = 0;
     int columns = 0;
 
-    getmaxyx(stdscr, rows, columns);
+    getmaxyx(t->window, rows, columns);
     if (!top_screen_resize(&t->screen, (uint32_t)rows, (uint32_t)columns)) {
         return false;
     }
@@ -217,8 +219,8 @@ void top_terminal_resize(struct top_terminal *t)
         (void)resizeterm(size.ws_row, size.ws_col);
     }
     FLY_CHECK(take_size(t)); /* without memory for a screen there is nothing to show it on */
-    (void)clearok(stdscr, TRUE);
-    (void)erase();
+    (void)clearok(t->window, TRUE);
+    (void)werase(t->window);
 }
 
 /* ---- keys ---- */
@@ -242,9 +244,8 @@ uint32_t top_terminal_key(struct top_terminal *t)
         {KEY_BACKSPACE, TOP_KEY_BACKSPACE},
     };
     wint_t code = 0;
-    int kind = get_wch(&code);
+    int kind = wget_wch(t->window, &code);
 
-    (void)t;
     if (kind == KEY_CODE_YES) {
         for (size_t i = 0; i < FLY_ARRAY_COUNT(keys); i++) {
             if (keys[i].code == code) {
@@ -337,14 +338,16 @@ struct top_terminal *top_terminal_open(void)
     }
     watch_death(true);
     (void)set_term(t->curses);
+    t->window = newwin(0, 0, 0, 0);
+    FLY_CHECK(t->window != NULL);
     t->screen.unicode = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
-    t->screen.colours =
-        want_colours() && start_color() == OK && use_default_colors() == OK && COLORS >= 8;
+    t->screen.colours = want_colours() && start_color() == OK && use_default_colors() == OK &&
+                        tigetnum("colors") >= 8;
     (void)cbreak();
     (void)noecho();
     (void)nonl();
-    (void)keypad(stdscr, TRUE);
-    (void)nodelay(stdscr, TRUE);
+    (void)keypad(t->window, TRUE);
+    (void)nodelay(t->window, TRUE);
     (void)set_escdelay(ESCAPE_WAIT_MS);
     (void)curs_set(0);
     if (!take_size(t)) {
@@ -373,5 +376,5 @@ void top_terminal_stop(struct top_terminal *t)
     (void)endwin();
     (void)kill(getpid(), SIGSTOP);
     top_terminal_resize(t);
-    (void)refresh();
+    (void)wrefresh(t->window);
 }

@@ -1,5 +1,6 @@
 #include "client/deploy/builder/side.h"
 
+#include <archive.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -13,7 +14,6 @@
 #include "client/cli/hint.h"
 #include "client/deploy/builder/build_log.h"
 #include "client/lib/setting_field.h"
-#include "client/source/image/libarchive.h"
 #include "client/worker/unpack.h"
 #include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
@@ -200,7 +200,7 @@ int deploy_side_unpack_stdin(const char *directory)
     struct fly_error error = {0};
     char rest[4096];
 
-    (void)libarchive_load(); /* while this process can still read all libraries */
+    (void)archive_version_number(); /* loads libarchive while this process can read all files */
     if (chdir(directory) != 0) {
         (void)fly_error_set(&error, FLY_UNAVAILABLE, "%.200s: %s", directory, strerror(errno));
     } else if (geteuid() == 0 && !become_nobody()) {

@@ -1,5 +1,7 @@
 #include "client/source/image/files.h"
 
+#include <archive.h>
+#include <archive_entry.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
@@ -11,11 +13,8 @@
 
 #include "client/lib/output/progress.h"
 #include "client/lib/scratch.h"
-#include "client/source/image/libarchive.h"
 #include "proto/base/check.h"
 #include "proto/base/file.h"
-
-static const struct libarchive *lib; /* once an archive is opened */
 
 enum {
     BLOCK_SIZE = 128 << 10,
@@ -42,22 +41,22 @@ static enum fly_status refuse(struct fly_error *error, const char *why)
  */
 static struct archive *open_reader(int fd, uint64_t offset, bool plain)
 {
-    struct archive *reader = lib->archive_read_new();
+    struct archive *reader = archive_read_new();
 
     FLY_CHECK(reader != NULL);
-    (void)lib->archive_read_support_filter_gzip(reader);
-    (void)lib->archive_read_support_filter_xz(reader);
-    (void)lib->archive_read_support_filter_zstd(reader);
-    (void)(plain ? lib->archive_read_support_format_raw(reader)
-                 : lib->archive_read_support_format_tar(reader));
+    (void)archive_read_support_filter_gzip(reader);
+    (void)archive_read_support_filter_xz(reader);
+    (void)archive_read_support_filter_zstd(reader);
+    (void)(plain ? archive_read_support_format_raw(reader)
+                 : archive_read_support_format_tar(reader));
     (void)lseek(fd, (off_t)offset, SEEK_SET);
-    (void)lib->archive_read_open_fd(reader, fd, BLOCK_SIZE); /* the first read fails if this does */
+    (void)archive_read_open_fd(reader, fd, BLOCK_SIZE); /* the first read fails if this does */
     return reader;
 }
 
 static bool next(struct archive *reader, struct archive_entry **entry, int *got)
 {
-    *got = lib->archive_read_next_header(reader, entry);
+    *got = archive_read_next_header(reader, entry);
     return *got == ARCHIVE_OK || *got == ARCHIVE_WARN;
 }
 
@@ -87,13 +86,13 @@ static const char *bare(const char *name)
 /* Notes one entry, if it may be a file of an image. */
 static void take_entry(struct files *files, struct archive *reader, struct archive_entry *entry)
 {
-    const char *name = bare(lib->archive_entry_pathname(entry));
-    const char *hard = bare(lib->archive_entry_hardlink(entry));
-    const char *soft = lib->archive_entry_symlink(entry);
+    const char *name = bare(archive_entry_pathname(entry));
+    const char *hard = bare(archive_entry_hardlink(entry));
+    const char *soft = archive_entry_symlink(entry);
     struct files_entry *one = &files->entries[files->count];
 
     if (name == NULL || strlen(name) >= NAME_SIZE ||
-        (hard == NULL && soft == NULL && lib->archive_entry_filetype(entry) != AE_IFREG)) {
+        (hard == NULL && soft == NULL && archive_entry_filetype(entry) != AE_IFREG)) {
         return;
     }
     *one = (struct files_entry){
@@ -101,8 +100,8 @@ static void take_entry(struct files *files, struct archive *reader, struct archi
         .link = hard != NULL   ? strdup(hard)
                 : soft != NULL ? resolve(name, soft)
                                : NULL,
-        .offset = (uint64_t)lib->archive_filter_bytes(reader, 0), /* its head has been read */
-        .size = (uint64_t)lib->archive_entry_size(entry),
+        .offset = (uint64_t)archive_filter_bytes(reader, 0), /* its head has been read */
+        .size = (uint64_t)archive_entry_size(entry),
     };
     FLY_CHECK(one->name != NULL && (one->link != NULL || (hard == NULL && soft == NULL)));
     files->count++;
@@ -127,7 +126,7 @@ static enum fly_status list(struct files *files, struct fly_error *error)
     if (status == FLY_OK && got != ARCHIVE_EOF) {
         status = refuse(error, damaged);
     }
-    (void)lib->archive_read_free(reader);
+    (void)archive_read_free(reader);
     return status;
 }
 
@@ -153,9 +152,9 @@ enum fly_status files_decompress(struct files_part *part, struct fly_error *erro
         status = no_room(error);
     }
     while (size > 0 && status == FLY_OK) {
-        progress_show("unpacking the image", (uint64_t)lib->archive_filter_bytes(reader, -1),
+        progress_show("unpacking the image", (uint64_t)archive_filter_bytes(reader, -1),
                       part->size);
-        size = lib->archive_read_data(reader, bytes, sizeof bytes);
+        size = archive_read_data(reader, bytes, sizeof bytes);
         if (size > 0 && !fly_write_all(fd, bytes, (size_t)size)) {
             status = no_room(error);
         }
@@ -165,7 +164,7 @@ enum fly_status files_decompress(struct files_part *part, struct fly_error *erro
     if (size < 0) {
         status = refuse(error, damaged);
     }
-    (void)lib->archive_read_free(reader);
+    (void)archive_read_free(reader);
     (void)close(part->fd);
     *part = (struct files_part){.fd = fd, .size = total};
     return status;
@@ -191,18 +190,13 @@ static enum fly_status refuse_other(int fd, struct fly_error *error)
 
 static enum fly_status open_archive(struct files *files, uint64_t size, struct fly_error *error)
 {
-    lib = libarchive_load();
-    if (lib == NULL) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "cannot be read without libarchive: apt install libarchive13");
-    }
     struct archive *reader = open_reader(files->fd, 0, false);
     struct archive_entry *entry = NULL;
     int got = ARCHIVE_OK;
     bool is_tar = next(reader, &entry, &got);
-    bool is_plain = lib->archive_filter_code(reader, 0) == ARCHIVE_FILTER_NONE;
+    bool is_plain = archive_filter_code(reader, 0) == ARCHIVE_FILTER_NONE;
 
-    (void)lib->archive_read_free(reader);
+    (void)archive_read_free(reader);
     if (!is_tar) {
         return is_plain ? refuse_other(files->fd, error) : refuse(error, damaged);
     }

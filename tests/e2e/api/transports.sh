@@ -67,6 +67,15 @@ FLYRPC_TOKEN=$(token_of edge regions,launch,read,destroy,watch) || fail "no toke
 export FLYRPC_TOKEN
 start_edge
 
+if [[ $(uname -m) =~ ^(x86_64|aarch64)$ ]]; then
+    step "a command loads only the large libraries that it uses"
+    large_libraries() { grep -oE 'file=lib(ssl|crypto|nng|ncurses|yaml|archive)' "$err" | cut -c 6- | sort -u | xargs; }
+    expect_exit 0 env LD_DEBUG=files flyrpc --help
+    expect_equal "$(large_libraries)" "" "the libraries of the help"
+    expect_exit 0 env LD_DEBUG=files flyrpc regions
+    expect_equal "$(large_libraries)" "libcrypto libnng libssl" "the libraries of a lookup over TLS"
+fi
+
 step "libnng is the default, and the variable overrides the file"
 expect_transport libnng
 FLYRPC_TRANSPORT=socket expect_transport "a plain socket"
