@@ -279,7 +279,8 @@ COMMAND_MAIN(command_reserve)
     };
     struct command command;
 
-    program_init(&input.program);
+    /* program_init would touch 80 pages that are zero already, which a short job notices. */
+    fly__v1__workload__init(&input.program.workload);
     command_begin(&command, &spec, argc, argv);
     mark_names(&command, &input, name_mark_set); /* first, because a signal may end the wait */
     if (in_text != NULL) {
