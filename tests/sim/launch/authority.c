@@ -1,7 +1,7 @@
 /*
  * authority - the shell of one owner: its process starts, turns, stops, crashes and starts again.
  *
- * A turn is DESIGN 7's: read the clocks once, run expiries, then the mailbox (calls and finished
+ * A tick is DESIGN 7's: read the clocks once, run expiries, then the mailbox (calls and finished
  * appends in order of arrival), then append what waits and send what is answered.
  */
 #include <stdlib.h>
@@ -19,9 +19,9 @@ struct owner_now authority_now(const struct sim_world *w, const struct sim_slice
 static void turn_by(struct sim_world *w, struct sim_slice *s, int64_t at_ms)
 {
     at_ms = at_ms < w->now_ms ? w->now_ms : at_ms;
-    if (at_ms < s->turn_at_ms) {
-        s->turn_at_ms = at_ms;
-        sim_at(w, at_ms, SIM_TURN, s->index, 0, s->life, NULL);
+    if (at_ms < s->tick_at_ms) {
+        s->tick_at_ms = at_ms;
+        sim_at(w, at_ms, SIM_TICK, s->index, 0, s->life, NULL);
     }
 }
 
@@ -78,7 +78,7 @@ void authority_forget_process(struct sim_world *w, struct sim_slice *s)
     s->standing_on = false;
     s->silenced = false;
     s->paused = false;
-    s->turn_at_ms = INT64_MAX;
+    s->tick_at_ms = INT64_MAX;
     s->life++;
     free(s->owner);
     s->owner = NULL;
@@ -261,9 +261,9 @@ static void append_what_waits(struct sim_world *w, struct sim_slice *s, struct o
     }
 }
 
-void authority_turn(struct sim_world *w, struct sim_slice *s)
+void authority_tick(struct sim_world *w, struct sim_slice *s)
 {
-    s->turn_at_ms = INT64_MAX;
+    s->tick_at_ms = INT64_MAX;
     if (s->owner == NULL || s->paused) {
         return;
     }
@@ -275,7 +275,7 @@ void authority_turn(struct sim_world *w, struct sim_slice *s)
         cover_hit(COVER_EARMARK_EXPIRED);
     }
     uint32_t count = s->mail_count;
-    s->mail_count = 0; /* nothing is pushed while a turn runs */
+    s->mail_count = 0; /* nothing is pushed while a tick runs */
     for (uint32_t i = 0; i < count; i++) {
         struct sim_message *m = s->mail[i];
         if (!m->is_append) {

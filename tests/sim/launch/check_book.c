@@ -74,7 +74,7 @@ static void check_vm_told(struct sim_world *w, struct sim_slice *s, const struct
     if (vm->number != r->number || vm->cores != r->cores || vm->memory_bytes != r->memory_bytes ||
         vm->state != r->state || vm->seq != r->seq ||
         memcmp(&vm->workload, &r->workload, sizeof r->workload) != 0 || vm->want != r->want ||
-        vm->tick != r->tick || !vm_seen_equal(&vm->seen, &r->seen) ||
+        vm->turn != r->turn || !vm_seen_equal(&vm->seen, &r->seen) ||
         !key_equal(&vm->key, &r->key) || strcmp(vm->name, r->name) != 0 ||
         strcmp(vm->machine, r->machine_name) != 0 || strcmp(vm->region, r->region) != 0 ||
         strcmp(vm->subject, r->subject) != 0 || vm->created_ms != r->created_ms ||

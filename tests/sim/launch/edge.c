@@ -355,7 +355,7 @@ void edge_event(struct sim_world *w, struct sim_edge *e, struct sim_event *event
     } else if (event->life == e->life) {
         e->tick_at_ms = INT64_MAX;
     }
-    /* Each turn: expiries first for all of them, as in the node's loop. */
+    /* Each tick: expiries first for all of them, as in the node's loop. */
     for (uint32_t i = 0; i < SIM_LAUNCHES_MAX; i++) {
         struct launch *l = &e->launches[i].launch;
         if (e->launches[i].used && launch_deadline(l) <= edge_now(w, e)) {

@@ -163,7 +163,7 @@ void share_check_answer(struct sim_world *w, const struct sim_slice *s, const st
     }
 }
 
-/* After a turn, only renewals may still wait for the log, and the owner is woken for them. */
+/* After a tick, only renewals may still wait for the log, and the owner is woken for them. */
 void share_check_gathering(struct sim_world *w, const struct sim_slice *s, struct owner_now now)
 {
     if (s->stopped || !owner_may_speak(s->owner)) {

@@ -97,7 +97,7 @@ enum sim_kind {
     SIM_NOT_SENT,  /* the edge hears of it */
     SIM_LOST,      /* likewise */
     SIM_APPEND,    /* the disk is done with the oldest append */
-    SIM_TURN,      /* the owner's loop turns */
+    SIM_TICK,      /* the owner's loop turns */
     SIM_EDGE_TICK, /* a launch machine's deadline */
     SIM_START,     /* the owner's process starts */
     SIM_CRASH,
@@ -218,7 +218,7 @@ struct sim_pending {
     uint64_t edge_cookie;
     struct owner_call call;
     int64_t came_ms; /* virtual time */
-    bool waited;     /* was not answered in the turn in which it came */
+    bool waited;     /* was not answered in the tick in which it came */
 };
 
 /* ---- jobs ---- */
@@ -302,7 +302,7 @@ struct sim_slice {
     struct sim_message **mail;
     uint32_t mail_count;
     uint32_t mail_max;
-    int64_t turn_at_ms; /* scheduled; INT64_MAX: not */
+    int64_t tick_at_ms; /* scheduled; INT64_MAX: not */
     struct slice_view *view;
     uint32_t view_index;
     struct sim_entry view_past;
@@ -485,10 +485,10 @@ struct owner_now authority_now(const struct sim_world *w, const struct sim_slice
 void authority_start(struct sim_world *w, struct sim_slice *s);
 void authority_crash(struct sim_world *w, struct sim_slice *s);
 void authority_mail(struct sim_world *w, struct sim_slice *s, struct sim_message *m);
-void authority_turn(struct sim_world *w, struct sim_slice *s);
+void authority_tick(struct sim_world *w, struct sim_slice *s);
 void authority_resume(struct sim_world *w, struct sim_slice *s);
 void authority_forget_process(struct sim_world *w, struct sim_slice *s);
-/* A turn soon, and what the owner has to say now. */
+/* A tick soon, and what the owner has to say now. */
 void authority_wake(struct sim_world *w, struct sim_slice *s);
 void authority_drain(struct sim_world *w, struct sim_slice *s);
 
