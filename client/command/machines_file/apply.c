@@ -516,8 +516,9 @@ COMMAND_MAIN(command_machines_apply)
         .name = "flyrpc machines apply",
         .args_doc = "FILE",
         .doc = "Stores the cluster's machines file, whose rows the peers divide.\v"
-               "FILE is a table with the columns name, region, cores and memory, or - for standard "
-               "input. It replaces the whole stored file. A removed machine keeps its VMs and "
+               "FILE is a table with columns such as name, address, region, cores and memory, or - "
+               "for standard input. Names and addresses are enough for machines that are reserved "
+               "whole. FILE replaces the whole stored file. A removed machine keeps its VMs and "
                "bookings, but "
                "takes no more. Needs a token with scope admin, and read to name them.",
         .words_min = 1,

@@ -110,14 +110,15 @@
 <Act denied={denial(live.who, 'admin')} onpress={open} data-machines-file>Machines file…</Act>
 <Question bind:this={question} title="Machines file" verb={plan === null ? 'Apply' : `Apply ${plural(total, 'change')}`} danger={losses.length > 0} {submit}>
   <p class="muted">
-    A CSV file lists the machines that users reserve, with columns such as <code>name,region,address,cores,memory_gb,labels</code>. An upload replaces the whole list.
+    A CSV file lists the machines that users reserve, with columns such as <code>name,region,address,cores,memory_gb,labels</code>. Names and addresses are enough for
+    machines that are reserved whole. An upload replaces the whole list.
   </p>
   <div><button type="button" class="button" onclick={() => void download()} data-export>Export the current file</button></div>
   <label>File to upload<input type="file" accept=".csv,.tsv,.txt,text/csv" required onclick={(event) => (event.currentTarget.value = '')} onchange={(event) => void choose(event.currentTarget)} /></label>
   <label>
     Region of rows that have none
     <select class="field" bind:value={region} onchange={() => void replan()}>
-      <option value="">Every row has a region</option>
+      <option value="">Default</option>
       {#each [...live.regions].sort((a, b) => (a.code < b.code ? -1 : 1)) as one (one.index)}<option value={one.code}>{one.code} {one.city}</option>{/each}
     </select>
   </label>
