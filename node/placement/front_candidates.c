@@ -375,8 +375,8 @@ static bool is_silent(const struct lookup *lookup, uint32_t slice)
     return false;
 }
 
-/* Only an empty answer claims that there is no room, so only that one pays for a scan. A list for a
- * booking claims to be complete. */
+/* Only an empty answer says that there is no room, so only that one pays for a scan. A list for a
+ * booking must be complete. */
 static void find_absent(const struct front *f, const struct lookup *lookup,
                         struct absent_peers *out)
 {

@@ -201,7 +201,7 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
                                  : FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
     char why[REFUSAL_TEXT_SIZE];
     describe_failure(f, l, why);
-    /* The key may have a VM from an earlier request, so nothing is claimed about that. */
+    /* The key may have a VM from an earlier request, so nothing is said about that. */
     refusal_set(r, status, reason, true,
                 result->unanswered ? absence_of(f, result->blamed).hint
                                    : "try again with the same key",
