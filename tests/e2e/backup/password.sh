@@ -26,8 +26,14 @@ expect_exit 0 flyrpc backup restore --app shop --as trial
 cp "$err" "$tmp/said"
 is_stopped trial
 expect_text "$tmp/said" "flyrpc start trial"
+expect_exit 0 flyrpc apps
+expect_text "$out" "stopped until a user starts it"
 expect_exit 0 flyrpc start trial
 wait_for 30 "the copy" answers 200 http://trial.localhost/
+expect_exit 0 flyrpc stop trial
+expect_exit 0 flyrpc apps
+expect_text "$out" "stopped by a user"
+expect_exit 0 flyrpc start trial
 
 step "a restored app starts behind its password"
 expect_exit 0 flyrpc apps destroy shop --purge

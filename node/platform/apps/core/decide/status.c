@@ -320,6 +320,22 @@ static void fill_hosts(struct app_status *out, const Fly__V1__App *app, const st
     }
 }
 
+/* An app can also be stopped from the beginning, like a restored copy that lacks a password. */
+static bool has_been_stopped_by_user(const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < app->n_history; i++) {
+        const Fly__V1__AppEventKind kind = app->history[i]->kind;
+        if (kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_STOPPED) {
+            return true;
+        }
+        if (kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_STARTED ||
+            kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED) {
+            return false;
+        }
+    }
+    return false;
+}
+
 void app_status_fill(struct app_status *out, const Fly__V1__App *app, const struct app_view *v)
 {
     const Fly__V1__AppRelease *release = app->current != NULL ? app->current : app_target(app);
@@ -367,9 +383,10 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
     } else if (release != NULL && pb->desired == 0) {
         state = idle_state(v, NULL);
         (void)snprintf(cause, CAUSE_SIZE,
-                       stopped     ? "stopped by a user"
-                       : completed ? "its services have completed"
-                                   : "scaled to 0");
+                       stopped && has_been_stopped_by_user(app) ? "stopped by a user"
+                       : stopped                                ? "stopped until a user starts it"
+                       : completed                              ? "its services have completed"
+                                                                : "scaled to 0");
         if (app->restoring != NULL) {
             (void)snprintf(cause, CAUSE_SIZE, "its restore from backup %.64s has not finished",
                            app->restoring->backup);
