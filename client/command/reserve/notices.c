@@ -36,27 +36,62 @@ static void add_notice(struct table *table, const Fly__V1__OwnerNotice *n)
 
     add_row(table, n->time_ms, notice_kind_word(n->kind), n->vm,
             notice_words(n, moment_text(n->starts_at_ms, now_ms, MOMENT_DOWN, starts),
-                         moment_text(n->ends_at_ms, now_ms, MOMENT_DOWN, ends), text));
+                         moment_text(n->ends_at_ms + MOMENT_DRIFT_MS, now_ms, MOMENT_DOWN, ends),
+                         text));
 }
 
+static void add_waiter(struct table *table, const Fly__V1__DetachedWaiter *w, int64_t time_ms)
+{
+    char outcome[RPC_TEXT_SIZE];
+
+    detached_outcome(w, outcome);
+    add_row(table, time_ms, "detached", w->demand->detached->key, outcome);
+}
+
+struct row {
+    int64_t time_ms;
+    size_t index; /* among the notices, and then the waiters */
+};
+
+static int by_time(const void *a, const void *b)
+{
+    const struct row *x = a;
+    const struct row *y = b;
+
+    return x->time_ms != y->time_ms ? (x->time_ms > y->time_ms) - (x->time_ms < y->time_ms)
+                                    : (x->index > y->index) - (x->index < y->index);
+}
+
+/* The edge has its notices in the order in which the slices' events have reached it. */
 static void put_table(const Fly__V1__NoticesReply *notices, const Fly__V1__ListDetachedReply *waits)
 {
     static const struct table_column columns[] = {
         {"TIME", false}, {"KIND", false}, {"ID OR KEY", false}, {"WHAT", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
-    char outcome[RPC_TEXT_SIZE];
+    const size_t first_waiter = notices->n_notices;
+    struct row *rows = calloc(first_waiter + waits->n_waiters + 1, sizeof *rows);
+    size_t count = 0;
 
+    FLY_CHECK(rows != NULL);
     for (size_t i = 0; i < notices->n_notices; i++) {
-        add_notice(table, notices->notices[i]);
+        rows[count++] = (struct row){notices->notices[i]->time_ms, i};
     }
     for (size_t i = 0; i < waits->n_waiters; i++) {
         const Fly__V1__DetachedWaiter *w = waits->waiters[i];
         if (detached_is_complete(w)) {
-            detached_outcome(w, outcome);
-            add_row(table, w->ended_at_ms != 0 ? w->ended_at_ms : w->arrived_at_ms, "detached",
-                    w->demand->detached->key, outcome);
+            rows[count++] = (struct row){w->ended_at_ms != 0 ? w->ended_at_ms : w->arrived_at_ms,
+                                         first_waiter + i};
         }
     }
+    qsort(rows, count, sizeof *rows, by_time);
+    for (size_t i = 0; i < count; i++) {
+        if (rows[i].index < first_waiter) {
+            add_notice(table, notices->notices[rows[i].index]);
+        } else {
+            add_waiter(table, waits->waiters[rows[i].index - first_waiter], rows[i].time_ms);
+        }
+    }
+    free(rows);
     table_set_content(table, "TIME", TABLE_STARTS);
     table_finish(table, stdout);
 }

@@ -7,6 +7,7 @@
 #include "client/command/vm/line_place.h"
 #include "client/command/vm/line_report.h"
 #include "client/command/vm/room_watch.h"
+#include "client/lib/moment/moment_text.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/cause.h"
@@ -371,6 +372,30 @@ static void wait_for_room(struct room_wait *wait, struct launching_result *resul
     }
 }
 
+/* The edge counts an end in whole seconds. */
+static int64_t time_to_end_ms(const struct room_wait *wait)
+{
+    return wait->spec->ends_ms / 1000 * 1000 - session_wall_ms(&wait->command->session);
+}
+
+/* The request was valid when it began to wait, so a passed --until is a lack of room. */
+static void wait_for_room_until_end(struct room_wait *wait, struct launching_result *result)
+{
+    const int64_t end_ms = fly_clock_boot_ms() + time_to_end_ms(wait);
+    struct failure *failure = &result->failure;
+
+    wait->until_ms = end_ms < wait->until_ms ? end_ms : wait->until_ms;
+    wait_for_room(wait, result);
+    if (result->end == OUTCOME_NOT_DONE &&
+        failure->reason == FLY__V1__REASON__REASON_INVALID_SPEC &&
+        time_to_end_ms(wait) < MOMENT_DRIFT_MS) {
+        failure_fini(failure);
+        (void)failure_set(failure, FLY_RESOURCE_EXHAUSTED, "no machine became free before --until");
+        failure->reason = FLY__V1__REASON__REASON_REGION_FULL;
+        launch_advise_line(wait->input, failure);
+    }
+}
+
 void launch_when_room(struct launch_input *input, struct command *command,
                       struct launching_spec *spec, struct launching_result *result)
 {
@@ -395,7 +420,7 @@ void launch_when_room(struct launch_input *input, struct command *command,
     line_place_init(&wait.place, &command->session, spec);
     try_first(&wait, result);
     if (input->wait_for_room_ms > 0 && may_find_room(spec, result, false)) {
-        wait_for_room(&wait, result);
+        (spec->ends_ms != 0 ? wait_for_room_until_end : wait_for_room)(&wait, result);
     }
     if (wait.doubts) {
         result->end = OUTCOME_UNKNOWN;

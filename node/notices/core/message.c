@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/time.h"
+#include "proto/model/booking.h"
 
 /* An extended reservation ends anew. The offset keeps ends at full minutes from the boundary. */
 void notice_id(const struct notice *n, char out[static NOTICE_ID_SIZE])
@@ -54,8 +55,9 @@ Fly__V1__OwnerNotice *notice_message_fill(struct notice_message *m, const struct
     pb->reason = m->notice.reason;
     pb->held = n->of.held;
     pb->taken = n->is_taken;
-    (void)notice_words(pb, minute_text(pb->starts_at_ms, starts), minute_text(pb->ends_at_ms, ends),
-                       m->text);
+    /* Slice time drifts, so an end at 18:00 may have become 17:59:59.999. */
+    (void)notice_words(pb, minute_text(pb->starts_at_ms, starts),
+                       minute_text(pb->ends_at_ms + BOOKING_SLACK_MS / 2, ends), m->text);
     pb->text = m->text;
     return pb;
 }

@@ -3,6 +3,7 @@
 # Labels: slow
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/rows.sh"
+. "$root/tests/e2e/lib/held.sh"
 
 # refused CODE TEXT WORD...
 refused() {
@@ -36,6 +37,20 @@ refused 1 "rsync -e 'flyrpc ssh'" cp "$file" pi-01:/tmp
 
 step "refusals say what they mean"
 refused 2 "no listed machine with the devices gpu=1" reserve --device gpu=1 --token "$(flyrpc token narrow --region FRA)"
+refused 2 "no machine became free before --until" reserve pi-01 --until +4s --wait-for-room 1h
 expect_exit 0 flyrpc destroy pi-01 --yes
 refused 2 "so far (last used by " reserve pi-01
+
+step "notices and detached waiters are in the order of their times"
+ana=$(user_token ana)
+FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve pi-01 --detach --ttl 1h --wait-for-room 1h
+FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve pi-02 --json
+expect_exit 0 flyrpc destroy "$(json_get .id)" --yes
+has_notice() { FLYRPC_TOKEN=$ana run flyrpc notices && grep -qw ended "$out"; }
+wait_for 30 "the notice" has_notice
+[ "$(awk 'NR > 1 { print $2 }' "$out" | xargs)" = "detached ended" ] || fail "the notices are not in order"
+
+step "a machine with a cordon, which has no end, cannot be booked"
+expect_exit 0 flyrpc machines cordon pi-02 --reason 'no power'
+refused 2 "cordoned" reserve pi-02 --at +21d --ttl 1h
 stop_node p1

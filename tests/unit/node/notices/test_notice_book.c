@@ -196,6 +196,16 @@ static const char *told_of_booking(int64_t after_ms)
     return all;
 }
 
+static void an_end_that_has_drifted_keeps_its_minute(void **state)
+{
+    struct event e = step_of('h', 1);
+
+    (void)state;
+    e.ends_ms -= 4;
+    notice_book_take_event(&book, &e);
+    assert_non_null(strstr(told(0), "until 2027-01-22 10:00 UTC"));
+}
+
 static void an_upset_plan_is_told_while_it_is_true(void **state)
 {
     static const char at_risk[] = BOOKING " is at risk, because ben has cordoned the machine: fan;";
@@ -264,6 +274,7 @@ int main(void)
         cmocka_unit_test_teardown(an_event_is_told_once_and_only_if_it_is_news, clear),
         cmocka_unit_test_teardown(an_end_is_told_ahead, clear),
         cmocka_unit_test_teardown(an_extension_or_a_release_withdraws_the_notice, clear),
+        cmocka_unit_test_teardown(an_end_that_has_drifted_keeps_its_minute, clear),
         cmocka_unit_test_teardown(an_upset_plan_is_told_while_it_is_true, clear),
         cmocka_unit_test_teardown(a_listed_booking_hears_only_of_later_events, clear),
     };
