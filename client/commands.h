@@ -13,8 +13,8 @@ COMMAND("candidates candidate", command_candidates,
 COMMAND("launch", command_launch, "Launch a VM (a container) and run a program in it",
         "--region SIN --memory 6 --cores 4 -- sleep 60")
 COMMAND("watch", command_watch, "Stream cluster events", "--for name=web")
-COMMAND("machines machine", command_machines, "List, add, drain, remove or upgrade machines", NULL)
-COMMAND("users user", command_users, "Manage users, their quotas and their SSH keys", NULL)
+COMMAND("machines machine", command_machines, "List, apply or tend machines, and add nodes", NULL)
+COMMAND("users user", command_users, "Manage users, teams, quotas and SSH keys", NULL)
 COMMAND("login", command_login, "Sign in with an invite code", "fly-invite-1.…")
 COMMAND("doctor", command_doctor, "Check the cluster for problems and suggest fixes", NULL)
 COMMAND("backup backups", command_backup, "Back up and restore volumes, apps or the whole cluster",

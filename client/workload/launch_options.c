@@ -292,6 +292,9 @@ void launch_check(struct launch_input *input)
         command_usage("--region is missing: a VM needs a region, memory and cores; to run the app "
                       "in a directory, or an image, use 'flyrpc deploy'");
     }
+    if (input->memory == NULL && input->cores == 0 && !input->program.given) {
+        command_usage("--memory is missing: give --cores and --memory, or --whole-machine");
+    }
     if (missing != NULL) {
         command_usage("%s is missing", missing);
     }

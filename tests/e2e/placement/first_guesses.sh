@@ -27,6 +27,7 @@ expect_text "$out" pi-02
 step "guesses that get the right form"
 refused 64 '"thu 14:00"' reserve pi-02 --at "next tue 9:00" --until +1h
 refused 64 2026-11-01 usage --since 2026-12
+refused 64 "or --whole-machine" candidates --where board
 refused 64 "--name tells" reserve pi-02 --note "flaky boot"
 refused 64 "--name tells" reserve pi-02 --reason "flaky boot"
 refused 64 "machines maintain NAME --at" cordon pi-02 --at 9:00
