@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/cli/name_mark.h"
 #include "client/cli/print.h"
 #include "client/command/reserve/descendants.h"
 #include "client/command/reserve/guard.h"
@@ -399,6 +400,9 @@ static int hold_granted(struct command *command, const struct launch_input *inpu
     int code = EXIT_ERROR;
 
     leases_init(&leases, command, result, input->lease_s);
+    for (size_t i = 0; i < leases.count; i++) {
+        name_mark_clear(command, leases.all[i].vm->name);
+    }
     if (!call_patiently(&leases, INT64_MAX) || session_interrupted()) {
         code = put_unrenewed(command, &leases.failure);
     } else if (leases.cause != HOLD_RUNNING) {

@@ -98,6 +98,11 @@ book ana a1 nightly 10
 expect_exit 0 as ana destroy nightly
 expect_exit 0 as ben destroy busy
 
+step "a job that got its machine leaves no file behind, whatever its command returns"
+XDG_CONFIG_HOME=$tmp/ci expect_exit 1 as ana reserve b2 --name build-1 -- false
+[[ -d $tmp/ci/flylight/requested ]] || fail "no request was marked"
+expect_equal "$(ls -A "$tmp/ci/flylight/requested")" "" "the marks"
+
 step "bookings with different times are listed, and need --booked"
 book ana a1 weekly 12
 book ana a1 weekly 14
