@@ -134,6 +134,14 @@ enum fly_status file_defaults_keep_values(const struct file_change *change, stru
             new_count++;
             continue;
         }
+        /* Only the machine's slice knows which numbers its row leaves out. */
+        if (old == NULL && devices_given(&m.devices) &&
+            (kept_columns(next) & COLUMN_BIT(COLUMN_DEVICES)) != 0) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "%.100s: column 'devices' is missing, and the cluster's file does "
+                                 "not have the devices of machine %s yet: add the column",
+                                 next->file, row->name);
+        }
         keep_row(next, row, old != NULL ? old : column_rules_row_of(&m, &memory));
         if (!labels_with_teams(row->teams, row->labels, both)) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,

@@ -101,6 +101,9 @@ start_member c --machines "$tmp/own.csv"
 use_edges "$scopes" c
 has own 2 2 free
 takes '[1]' own --device gpu
+printf '%s\n' name,address own,10.0.1.1 >"$tmp/short.csv"
+expect_exit 64 flyrpc machines apply "$tmp/short.csv" --yes
+expect_text "$err" "column 'devices' is missing"
 expect_exit 0 flyrpc backup restore "$tmp/repository"
 has server 3 0 cordoned
 expect_exit 0 flyrpc machines uncordon --restored
