@@ -177,6 +177,10 @@
     pointer-events: none;
     container-type: inline-size;
   }
+  /* Otherwise its text for screen readers is not cut, and widens the page beside the last booking. */
+  .label > span {
+    position: relative;
+  }
   @container (max-width: 2rem) {
     .label > span {
       opacity: 0;

@@ -158,12 +158,20 @@ export async function whileStill(one, colorScheme, sample) {
   return result
 }
 
+const elementsBeyondScreen = () =>
+  [...document.querySelectorAll('body *')]
+    .filter((element) => Math.abs(element.getBoundingClientRect().right - document.documentElement.scrollWidth) < 1)
+    .map((element) => element.outerHTML.slice(0, 200))
+    .join('\n')
+
 /** The page as it is fits the screen, and axe finds nothing serious in either colour; SHOTS: pictures go there. */
 export async function lookAt(one, name) {
   for (const colorScheme of ['light', 'dark']) {
     await whileStill(one, colorScheme, async () => {
       const wide = await one.evaluate(() => document.documentElement.scrollWidth - window.innerWidth)
-      check(wide <= 0, `${name} is ${wide} px wider than the screen`)
+      if (wide > 0) {
+        check(false, `${name} is ${wide} px wider than the screen: ${await one.evaluate(elementsBeyondScreen)}`)
+      }
       const small = await one.evaluate(() =>
         [...document.querySelectorAll('input, select')].some((field) => innerWidth < 760 && parseFloat(getComputedStyle(field).fontSize) < 16),
       )
