@@ -37,8 +37,16 @@ const strictStyles = {
   },
 } as const
 
+// Svelte does not declare these modules free of side effects, so the first chunk would get those that only later ones use.
+const pureBindings = {
+  name: 'pure-bindings',
+  transform(_: string, id: string): { moduleSideEffects: false } | null {
+    return id.includes('/svelte/src/internal/client/dom/') ? { moduleSideEffects: false } : null
+  },
+} as const
+
 export default defineConfig({
-  plugins: [svelte(), eager, strictStyles],
+  plugins: [svelte(), eager, strictStyles, pureBindings],
   base: '/',
   build: {
     target: 'es2022',
@@ -46,7 +54,6 @@ export default defineConfig({
     sourcemap: false,
     modulePreload: { polyfill: false },
     assetsInlineLimit: 0, // the content security policy allows no data: urls for scripts
-    rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'first', tags: ['$initial'] }] } } },
   },
   server: {
     proxy: { '^/s/': { target: 'http://127.0.0.1:7403', ws: true, changeOrigin: false } },

@@ -167,7 +167,7 @@
 {/snippet}
 
 <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
-<div class="frame" class:door={signedOut} data-link={live.link} onclick={(event) => route.onclick(event)}>
+<div class={['frame', { door: signedOut }]} data-link={live.link} onclick={(event) => route.onclick(event)}>
   {#if signedOut}
     <main id="main" bind:this={main}>
       {#await import('./views/SignIn.svelte') then { default: SignIn }}<SignIn />{:catch}<p>The sign-in page could not be loaded. Reload the page.</p>{/await}

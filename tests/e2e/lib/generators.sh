@@ -48,7 +48,7 @@ fi
 # After lib.sh: lets builds use the caches. A Python app also needs the options in `offline`.
 use_generator_caches() {
     needs python3:pip node npm
-    [ -e "$downloads/complete" ] || skip "needs Node.js 20.19 or later, micromamba, and their registries"
+    [ -e "$downloads/complete" ] || skip "needs Node.js 26, micromamba, and their registries"
     mkdir -p "$tmp/usr/local/sbin"
     cat >"$tmp/usr/local/sbin/npm" <<SH
 #!/bin/sh

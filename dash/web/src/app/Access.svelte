@@ -59,7 +59,7 @@
     <ul class="items" aria-live="polite">
       <li data-owner={app?.owner}><div class="what">{@render person(app?.owner ?? '', 'Owner')}</div></li>
       {#each app?.collaborators ?? [] as who (who)}
-        {@const also = databasesOf(who)}
+        {const also = $derived(databasesOf(who))}
         <li data-collaborator={who}>
           <div class="what">
             {@render person(who, also.length === 0 ? 'Collaborator' : `Collaborator, also of ${also.join(', ')}`)}
@@ -83,7 +83,7 @@
   {#if databases.length > 0}<label class="check"><input type="checkbox" bind:checked={withDatabases} data-with-databases /> Also share its databases: {databases.join(', ')}</label>{/if}
 </Question>
 <Question bind:this={removing} title="Remove {user} from {name}?" verb="Remove {user}" danger submit={() => send('remove')} onclose={() => document.activeElement === document.body && heading?.focus()}>
-  {@const kept = databasesOf(user).filter((one) => !withDatabases || !databases.includes(one))}
+  {const kept = $derived(databasesOf(user).filter((one) => !withDatabases || !databases.includes(one)))}
   <p>{user} loses access to {name}, and open logs and shells end. Replace the secrets that {user} could read.</p>
   <AddedEntrances {user} only={[name, ...related]} />
   {#if databases.length > 0}<label class="check"><input type="checkbox" bind:checked={withDatabases} data-with-databases /> Also from its databases: {databases.join(', ')}</label>{/if}

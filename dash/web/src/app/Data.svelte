@@ -47,8 +47,8 @@
   <ul class="items">
     {#if page.app?.hasVolumes && page.detail?.may_change}<li><div class="what"><VolumeFacts app={page.name} /></div></li>{/if}
     {#each links as link (link)}
-      {@const app = apps.all.find((one) => one.name === link)}
-      {@const missing = app === undefined && apps.loaded && vms.loaded && !vms.more && !vms.all.some((vm) => vm.name === link)}
+      {const app = $derived(apps.all.find((one) => one.name === link))}
+      {const missing = $derived(app === undefined && apps.loaded && vms.loaded && !vms.more && !vms.all.some((vm) => vm.name === link))}
       <li data-linked={link}>
         <div class="what">
           <span class="linked">

@@ -157,7 +157,7 @@
   {#if denied !== ''}
     <p class="muted">You cannot read the log. {denied}</p>
   {:else}
-    <div class="filters small" class:unfolded>
+    <div class={['filters small', { unfolded }]}>
       <label class="search"><span class="muted">Search</span><input class="field" type="search" aria-label="Search" maxlength="200" placeholder="Find in the log  /" autocomplete="off" autocapitalize="off" spellcheck="false" data-filter value={search} oninput={(event) => type(event.currentTarget.value)} /></label>
       <button class="button unfold" aria-expanded={unfolded} onclick={() => (unfolded = !unfolded)} data-filters>Filters{folded > 0 ? ` (${folded})` : ''}</button>
       {#if processes.length > 1}
@@ -182,7 +182,7 @@
     {#each [...(error === '' ? [] : [`The log could not be read: ${error}`]), ...(found?.warnings ?? [])] as warning, i (i)}<p class="note warn">{warning}</p>{/each}
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
     <div class="log panel mono" role="log" aria-label="Log" aria-live="off" tabindex="0" bind:this={box}>
-      {#if found?.next}{@const before = found.next}<button class="button slim" onclick={() => void older(before)}>Load older lines</button>{/if}
+      {#if found?.next}{const before = $derived(found.next)}<button class="button slim" onclick={() => void older(before)}>Load older lines</button>{/if}
       {#each found?.lines ?? [] as line (`${line.vm} ${line.offset}`)}
         <div class="line" data-from={line.from}>
           <span class="muted numbers" title="{line.time}, replica {line.vm}">{dayClock(Date.parse(line.time), true)} {originOf(line).padEnd(originWidth)}</span>

@@ -65,11 +65,11 @@
   </div>
   {#if metrics.error !== ''}<p class="note warn">The metrics could not be read: {metrics.error}</p>{/if}
   {#if metrics.value !== null && app !== undefined}
-    {@const { from_ms: fromMs, step_s: stepS, unreachable } = metrics.value}
-    {@const common = { fromMs, stepMs: stepS * 1000, marks: app.marks ?? [], onselect }}
-    {@const traffic = trafficOf(app)}
+    {const { from_ms: fromMs, step_s: stepS, unreachable } = $derived(metrics.value)}
+    {const common = $derived({ fromMs, stepMs: stepS * 1000, marks: app.marks ?? [], onselect })}
+    {const traffic = $derived(trafficOf(app))}
     {#if unreachable.length > 0}<p class="note warn">The charts lack the data of {unreachable.join(', ')}, which did not answer.</p>{/if}
-    {@const blind = app.totals.requests === 0 && (app.totals.connections > 0 || page.detail?.private === true)}
+    {const blind = $derived(app.totals.requests === 0 && (app.totals.connections > 0 || page.detail?.private === true))}
     {#if page.detail?.private}
       <p class="note" data-unmeasured>The app is private. The cluster does not measure the traffic between apps.</p>
     {:else if app.totals.connections > 0}

@@ -71,12 +71,12 @@
                 <span title={setting && helpOf(setting)} data-label>{setting?.label ?? name}</span>
                 <span class="value">
                   {#if effective !== undefined}
-                    {#if effective.value === null}<span class="muted small">hidden: it contains a secret</span>{:else}<code class:chosen={effective.source !== 'default'}>{effective.value}</code>{/if}
+                    {#if effective.value === null}<span class="muted small">hidden: it contains a secret</span>{:else}<code class={{ chosen: effective.source !== 'default' }}>{effective.value}</code>{/if}
                     <span class="muted small" data-source={effective.source}>{sourceOf(effective)}</span>
                   {/if}
                 </span>
                 {#if setting !== undefined && editable.includes(setting)}
-                  {@const value = currentOf(setting, page.detail, page.config.value, process)}
+                  {const value = $derived(currentOf(setting, page.detail, page.config.value, process))}
                   <div class="acts"><Act class="slim" denied={page.blocked('change')} onpress={() => ask({ setting, value, effective })} aria-label="Change {setting.label}" data-edit>Change…</Act></div>
                 {/if}
               </li>

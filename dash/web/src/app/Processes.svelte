@@ -42,15 +42,15 @@
   <div class="bar"><h2 id="processes-title">Processes</h2><span class="muted small">{plural(page.detail?.replicas.length ?? 0, 'replica')}</span></div>
   <ul class="items">
     {#each processes as process (process.name)}
-      {@const replicas = replicasOf(process)}
-      {@const config = page.config.value?.processes.find((one) => one.name === process.name)}
-      {@const runs = config?.image ?? config?.command ?? ''}
-      {@const short = (process.healthy ?? 0) < (process.desired ?? 0)}
+      {const replicas = $derived(replicasOf(process))}
+      {const config = $derived(page.config.value?.processes.find((one) => one.name === process.name))}
+      {const runs = $derived(config?.image ?? config?.command ?? '')}
+      {const short = $derived((process.healthy ?? 0) < (process.desired ?? 0))}
       <li data-process={process.name}>
         <div class="what">
           <strong>{process.name}</strong>
           <span class="muted small cut" title={runs}>{runs}</span>
-          <span class="small numbers" class:muted={!short}>{process.healthy ?? 0} of {process.desired ?? 0} healthy, up to {bytes(process.memory_bytes)} each</span>
+          <span class={['small numbers', { muted: !short }]}>{process.healthy ?? 0} of {process.desired ?? 0} healthy, up to {bytes(process.memory_bytes)} each</span>
           {#if process.cause}<span class="small">{process.cause}</span>{/if}
         </div>
         <ul class="replicas">

@@ -42,7 +42,7 @@
 
 <Question bind:this={question} cause={page.cause} title="Who can reach {page.name}?" verb="Save" {submit}>
   {#if now !== undefined && cluster !== undefined}
-    {@const value = wanted ?? now}
+    {const value = $derived(wanted ?? now)}
     <ReachChoice {value} {cluster} notPrivate={compose ? 'Remove the ports from the Compose file.' : ''} onchoose={(reach) => (chosen = reach)} onlimit={() => limiting.open()} />
     {#if now === 'private' && value !== now}<p class="small">The app restarts, and gets a name and a port.</p>
     {:else}<Audiences entrances={entrancesAfter(page.detail?.audiences ?? [], value)} />{/if}

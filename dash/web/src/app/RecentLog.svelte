@@ -27,7 +27,7 @@
     {#each lines as line (`${line.vm} ${line.offset}`)}
       <div class="line">
         <span class="muted numbers" title={line.time}>{new Date(line.time).toTimeString().slice(0, 8)}{several ? ` ${line.process}` : ''}</span>
-        <span class="cut" class:muted={line.from === 'fly'} title={logText(line.text)}>{logText(line.text)}</span>
+        <span class={['cut', { muted: line.from === 'fly' }]} title={logText(line.text)}>{logText(line.text)}</span>
       </div>
     {:else}
       <p class="muted">{page.denied('run') || (log.value !== null ? (log.value.warnings.length > 0 ? 'The logs that could be read have no recent output.' : log.value.lines.length === 0 ? 'No output yet.' : 'The live release has no recent output.') : log.error === '' ? 'Loading the log…' : '')}</p>

@@ -57,7 +57,7 @@
   <div class="bar">
     <h2 id="releases-title">Releases</h2>
     {#if all[0]?.repository}
-      {@const [newest] = all}
+      {const newest = $derived(all[0])}
       <span class="muted small source">from {newest.repository?.replace('https://', '')}{newest.branch === null ? '' : `, ${newest.branch}`}</span>
     {:else}
       <span class="muted small">the last three deploys are kept for rollback</span>
@@ -74,7 +74,7 @@
       <summary>Other events, such as scaling and sharing</summary>
       <ol class="items">
         {#each others as event, i (i)}
-          {@const timeMs = Date.parse(event.time)}
+          {const timeMs = $derived(Date.parse(event.time))}
           <li>
             <div class="what">
               <span>{event.text}</span>

@@ -59,7 +59,7 @@
   }
 </script>
 
-<div class="area" class:stuck={rollout !== null || page.doing !== ''} aria-live="polite">
+<div class={['area', { stuck: rollout !== null || page.doing !== '' }]} aria-live="polite">
   {#if rollout !== null || page.doing !== ''}
     <div class="panel" data-doing>
       <Shape tone="busy" size={18} />

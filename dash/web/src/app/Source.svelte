@@ -160,7 +160,7 @@
           {#if editor.edits.size > 0}<button type="button" class="button" onclick={() => discarding.open()} data-discard>Discard edits…</button>{/if}
         </p>
         {#if shown !== null}
-          <div class="stack" class:panel={shown.plan !== null} role="group" aria-label="Plan" tabindex="-1" bind:this={panel} data-plan>
+          <div class={['stack', { panel: shown.plan !== null }]} role="group" aria-label="Plan" tabindex="-1" bind:this={panel} data-plan>
             {#if shown.plan !== null}
               <h3>What this redeploy changes</h3>
               {#each shown.expected?.lines ?? [] as line (line)}<p data-expected>{line}</p>{/each}

@@ -53,7 +53,7 @@
   {#if file.text === null}
     <p class="note" data-withheld>{file.secret ? 'This file is a Compose secret, so the dashboard does not show it.' : 'This file is not text.'} A redeploy keeps it as it is.</p>
   {:else}
-    {@const original = stored.find((one) => one.path === file.path)?.text ?? null}
+    {const original = $derived(stored.find((one) => one.path === file.path)?.text ?? null)}
     {#key `${file.path} ${editor.base?.version}`}
       <CodeField path={file.path} {original} {text} readonly={denied !== ''} errors={errorsIn(file.path, errors)} onedit={(typed) => editor.write(file.path, typed)} data-editor />
     {/key}

@@ -21,7 +21,7 @@
   })
 </script>
 
-<div class="frame" class:before={more.before} class:after={more.after}>
+<div class={['frame', { before: more.before, after: more.after }]}>
   <nav class="subjects" aria-label="Sections of the app" bind:this={row} bind:clientWidth={width} onscroll={measure}>
     {#each tabs as one (one.title)}
       <a href={paneAddress(app, one.panes[0])} aria-current={one === tab ? 'page' : undefined} data-tab={one.panes[0].id} data-in-place>{one.title}</a>

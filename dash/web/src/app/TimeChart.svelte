@@ -122,7 +122,7 @@
           <path class={mark.kind} data-mark={mark.kind} d="M{share(mark.time_ms) * size} {mark.kind === 'restart' ? 88 : 0}V100" />
         {/each}
         {#if second !== undefined}<path class="line second" d={pathOf(second.values, top)} />{/if}
-        <path class="line" class:bad d={pathOf(values, top)} />
+        <path class={['line', { bad }]} d={pathOf(values, top)} />
         {#if cursor >= 0}<path class="cursor" d="M{cursor + 0.5} 0V100" />{/if}
       </svg>
       {#if peak(all) < 0}<span class="empty">{summary}</span>{/if}

@@ -75,7 +75,7 @@
 </script>
 
 {#snippet list(of: Kind, title: string, note: string)}
-  {@const rows = rowsOf(of)}
+  {const rows = $derived(rowsOf(of))}
   <section class="sect" aria-labelledby="{of}-title" data-list={of}>
     <div class="bar">
       <h2 id="{of}-title">{title}</h2>
@@ -118,7 +118,7 @@
 {/snippet}
 
 {#snippet replaces(names: readonly string[])}
-  {@const found = existing(names)}
+  {const found = $derived(existing(names))}
   {#if found.length > 0}<p class="note warn" role="status" data-replaces>This replaces the present value of {found.join(', ')}.</p>{/if}
 {/snippet}
 

@@ -105,7 +105,7 @@
     <ul class="listed">{#each planned as text, i (i)}<li>{text}</li>{/each}</ul>
   </div>
   {#if existing.length > 0}
-    <div class="part" class:note={overwrites} class:bad={overwrites} data-existing>
+    <div class={['part', { note: overwrites, bad: overwrites }]} data-existing>
       <p>{overwrites ? 'These exist, and their changes since the backup will be lost:' : 'These exist, and stay unless they are listed above:'}</p>
       <ul class="listed">{#each existing as text, i (i)}<li>{text}</li>{/each}</ul>
     </div>

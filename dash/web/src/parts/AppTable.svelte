@@ -47,7 +47,7 @@
   })
 </script>
 
-<table class="rows" class:full={action !== undefined}>
+<table class={['rows', { full: action !== undefined }]}>
   <thead>
     <tr>
       <th scope="col">App</th><th scope="col" class="state">State</th><th scope="col" class="healthy">Healthy</th>
@@ -59,17 +59,17 @@
   </thead>
   <tbody>
     {#each withDatabasesBelow(apps) as app (keyOf(app))}
-      {@const loud = app.look.tone === 'bad' || app.look.tone === 'warn'}
-      {@const seen = traffic[keyOf(app)]}
+      {const loud = $derived(app.look.tone === 'bad' || app.look.tone === 'warn')}
+      {const seen = $derived(traffic[keyOf(app)])}
       <tr data-app={app.name}>
-        <td class="app" class:database={app.databaseOf !== ''}>
+        <td class={['app', { database: app.databaseOf !== '' }]}>
           <a class="name cut" href="/app/{app.name}" title={app.name}>{app.name}</a>
           {#if app.databaseOf !== ''}<span class="muted small cause">database of {app.databaseOf}</span>{/if}
           <span class="small address"><Address {app} /></span>
           {#if action !== undefined && app.cause !== ''}<span class="muted small cause">{app.cause}</span>{/if}
         </td>
-        <td><span class="tag" class:loud><Shape tone={app.look.tone} />{app.look.word}</span></td>
-        <td class="numbers" class:muted={!loud} data-healthy>{app.healthy} of {app.desired}<span class="narrow">&nbsp;healthy</span></td>
+        <td><span class={['tag', { loud }]}><Shape tone={app.look.tone} />{app.look.word}</span></td>
+        <td class={['numbers', { muted: !loud }]} data-healthy>{app.healthy} of {app.desired}<span class="narrow">&nbsp;healthy</span></td>
         <td class="seen" data-traffic>
           {#if seen === null || (!seen?.amount && (app.ports === 'private' || app.ports + app.url === ''))}<span class="muted small"><span class="narrow">traffic&nbsp;</span>not measured</span>
           {:else if seen}

@@ -10,7 +10,7 @@
   const rows = $derived(applied.waiting_rows ?? [])
 </script>
 
-<div class="note" class:warn={waiting !== 0 || rows.length > 0} data-applied>
+<div class={['note', { warn: waiting !== 0 || rows.length > 0 }]} data-applied>
   <div role="status">
     <p>
       <strong>The machines file is stored: {countsText(applied)}.</strong>

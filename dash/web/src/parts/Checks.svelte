@@ -11,7 +11,7 @@
 </script>
 
 {#snippet row(finding: Finding)}
-  {@const { next, button } = adviceOf(finding)}
+  {const { next, button } = $derived(adviceOf(finding))}
   <li class="marked" data-check={finding.about} data-level={finding.level}>
     <Shape tone={finding.level === 'ok' ? 'ok' : toneOf(finding)} />
     <div class="what">

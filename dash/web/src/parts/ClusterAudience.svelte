@@ -24,6 +24,6 @@
       <Act class="slim" denied={denial(live.who, 'admin') || (now === undefined ? 'The setting is unknown.' : '')} onpress={() => question.open()} data-limit>{now === 'lan' ? 'Open to everyone…' : 'Limit to the LAN…'}</Act>
     </span>
   </div>
-  <ul class="items"><li class:muted={now === undefined}>{now === undefined ? audience.error || 'Loading…' : TEXTS[now]}</li></ul>
+  <ul class="items"><li class={{ muted: now === undefined }}>{now === undefined ? audience.error || 'Loading…' : TEXTS[now]}</li></ul>
 </section>
 <AudienceQuestion bind:this={question} />

@@ -57,7 +57,7 @@
           <select class="field" bind:value={place}>
             <option value="">{nearest === undefined ? 'No region has enough capacity' : `Nearest with capacity: ${nearest.city || nearest.code}`}</option>
             {#each places as region (region.index)}
-              {@const full = fullWord(region, cores ?? 1, (memory ?? 1) * 1e9)}
+              {const full = $derived(fullWord(region, cores ?? 1, (memory ?? 1) * 1e9))}
               <option value={region.code} disabled={full !== null}>
                 {region.code} {region.city}: {full ?? `${plural(region.coresFree, 'core')}, ${bytes(region.memoryFree)} free`}
               </option>
@@ -74,7 +74,7 @@
           {#if !sound}
             <p class="bad">Enter whole numbers: 1 to 1,024 cores and 1 to 64,000 GB.</p>
           {:else if (launcher.state === 'loading' || launcher.state === 'failed') && !launcher.useless}
-            <p class:bad={launcher.state === 'failed'}>{launcher.message} <span class="muted">{launcher.hint}</span></p>
+            <p class={{ bad: launcher.state === 'failed' }}>{launcher.message} <span class="muted">{launcher.hint}</span></p>
           {:else if launcher.limits !== null}
             <p class="muted small numbers">{plural(launcher.limits.left, 'launch', 'launches')} left this minute for your IP address.</p>
           {/if}

@@ -45,7 +45,7 @@
 </script>
 
 <button
-  class:lit={mine && launcher.state !== 'failed'}
+  class={{ lit: mine && launcher.state !== 'failed' }}
   onclick={() => target !== undefined && void launcher.launch(target.code, true)}
   disabled={reason !== '' || busy || launcher.left > 0}
   aria-describedby="useless-says"
@@ -56,7 +56,7 @@
 <div id="useless-says" aria-live="polite" data-says>
   {#if mine}
     <Timer startedAt={launcher.startedAt} tookMs={launcher.tookMs} />
-    <p class:bad={launcher.state === 'failed'}>{launcher.message}</p>
+    <p class={{ bad: launcher.state === 'failed' }}>{launcher.message}</p>
     {#if launcher.hint !== ''}<p class="small">{launcher.hint}</p>{/if}
   {:else if reason !== ''}
     <p>{reason}</p>

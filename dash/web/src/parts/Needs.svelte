@@ -39,14 +39,14 @@
     {#each all.slice(0, SHOWN) as one, i (i)}
       <li data-trouble={one.tone}>
         <Shape tone={one.tone} size={18} />
-        <strong class:alone={one.why === ''}>{one.what}</strong>
+        <strong class={{ alone: one.why === '' }}>{one.what}</strong>
         <span class="why">
           {one.why}
           {#if one.ended !== null && error?.id === one.ended.id}<span class="bad" role="alert">{error.words}</span>{/if}
         </span>
         <span class="do">
           {#if one.ended !== null && mayStart(one.ended)}
-            {@const vm = one.ended}
+            {const vm = $derived(one.ended)}
             <a class="button slim" href={one.href}>View details</a>
             <button class="button slim" disabled={busy !== ''} onclick={() => void start(vm)}>Start {vm.name || vm.id}</button>
           {:else}

@@ -89,7 +89,7 @@
 
 <div class="notices" aria-live="polite" bind:offsetHeight={height} data-notices>
   {#each items.slice(0, SHOWN) as { id, headline, detail, href, warns } (id)}
-    <p class="note" class:warn={warns} data-notice>
+    <p class={['note', { warn: warns }]} data-notice>
       <span><a {href}><strong>{headline}</strong></a>. {detail}</span>
       <button class="button slim" aria-label="Close the notice: {headline}" onclick={() => reserving.dismiss(id)}>Close</button>
     </p>

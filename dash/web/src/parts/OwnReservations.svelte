@@ -88,7 +88,7 @@
         {#snippet row(vm)}<ReservationRow {vm} waiters={awaited.line.waiters} />{/snippet}
       </Fold>
       {#each requests as request (request.key + request.state)}
-        {@const waits = request.state === 'waiting'}
+        {const waits = $derived(request.state === 'waiting')}
         <li class="marked" tabindex="-1" data-request={request.key}>
           <Shape tone={waits ? 'busy' : 'warn'} />
           <div class="what" role="status">

@@ -25,7 +25,7 @@
 
 <div class="choices" role="radiogroup" aria-label="Who can reach it">
   {#each choices as { reach, title, about, refusal } (reach)}
-    <label class:off={refusal !== ''}>
+    <label class={{ off: refusal !== '' }}>
       <input type="radio" name="reach" value={reach} checked={value === reach} disabled={refusal !== ''} onchange={() => onchoose(reach)} data-reach={reach} />
       <span><strong>{title}</strong><span class="muted small">{refusal || about}</span></span>
     </label>

@@ -50,17 +50,17 @@
 {#snippet meter(title: string, used: number | undefined, total: number | undefined, words: string)}
   <div data-use={title.toLowerCase()}>
     <dt>{title}</dt>
-    <dd>{#if total}<span class="board" aria-hidden="true"><i class:spent={listed && used === total} class:high={!listed && (used ?? 0) / total >= HIGH} style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
-    <dd class="numbers" class:muted={!total}>{total ? words : host === undefined ? '…' : 'not measured'}</dd>
+    <dd>{#if total}<span class="board" aria-hidden="true"><i class={{ spent: listed && used === total, high: !listed && (used ?? 0) / total >= HIGH }} style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
+    <dd class={['numbers', { muted: !total }]}>{total ? words : host === undefined ? '…' : 'not measured'}</dd>
   </div>
 {/snippet}
 
-<article class="panel" class:full={taken === 1} data-machine={machine.name}>
+<article class={['panel', { full: taken === 1 }]} data-machine={machine.name}>
   <Highlight cause={launch} />
   {#if !alone}
     <header>
       <a class="name cut" href="/machine/{machine.name}">{machine.name}</a>
-      <span class="tag small" class:is-full={look.word === 'full'}>{#if look.word !== 'full'}<Shape tone={look.tone} />{/if}{look.word}</span>
+      <span class={['tag small', { 'is-full': look.word === 'full' }]}>{#if look.word !== 'full'}<Shape tone={look.tone} />{/if}{look.word}</span>
     </header>
   {/if}
   <p class="muted small place" title={host?.model}>{[address, live.regions[machine.region]?.code, listed ? peer && (peer.startsWith('peer') ? peer : `peer ${peer}`) : host?.arch].filter((one) => one).join(' · ')}</p>
@@ -78,7 +78,7 @@
       {#if holders.length > HOLDERS_SHOWN}<p class="muted small">and {count(holders.length - HOLDERS_SHOWN)} more</p>{/if}
     </div>
   {/if}
-  <dl class="small" class:listed>
+  <dl class={['small', { listed }]}>
     {#if listed}
       {@render meter('Cores', machine.cores - machine.coresFree, machine.cores, `${Number((machine.cores - machine.coresFree).toFixed(3))} of ${machine.cores}`)}
       {@render meter('Memory', machine.memory - machine.memoryFree, machine.memory, `${bytes(machine.memory - machine.memoryFree)} of ${bytes(machine.memory)}`)}

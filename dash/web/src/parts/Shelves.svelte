@@ -116,12 +116,12 @@
   </div>
   <p class="key"><span><i class="taken"></i>allocated</span><span><i class="full"></i>no free core, memory or device</span><span><i></i>free</span></p>
 {:else}
-  <div class="sites" class:large>
+  <div class={['sites', { large }]}>
     {#each sites as site (site.code)}
       <section aria-label={site.name}>
         <h3 class="city" aria-level={large ? 2 : 3}>
           <a class="name cut" href="/machines?region={site.code}" data-region={site.code}>{site.name}</a>
-          {#if site.look !== null}<span class="tag small" title={site.look.word}>{#if large || !site.silent}<Shape tone={site.look.tone} />{/if}<span class:hidden-text={!large}>{site.look.word}</span></span>{/if}
+          {#if site.look !== null}<span class="tag small" title={site.look.word}>{#if large || !site.silent}<Shape tone={site.look.tone} />{/if}<span class={{ 'hidden-text': !large }}>{site.look.word}</span></span>{/if}
           <span class="numbers">{site.taken} %</span>
         </h3>
         <ul>

@@ -23,7 +23,7 @@
 
 <!-- A link opens another tab while the user may still need the form around these steps. -->
 {#snippet remark({ level, text, action }: Notice)}
-  {@const button = buttonOf(action)}
+  {const button = $derived(buttonOf(action))}
   <p class={level === 'warning' ? 'note warn' : level === 'note' ? 'note' : 'muted'}>{text}{#if button !== null}: <a href={button.href} target={state === 'done' ? undefined : '_blank'}>{button.act}</a>{/if}</p>
 {/snippet}
 
@@ -36,7 +36,7 @@
     {/if}
     <ol>
       {#each steps.slice(-STEPS) as step, i (i)}
-        <li class:muted={step !== current}><span aria-hidden="true">{step === current ? '›' : '✓'}</span>{step.text}{step.done_bytes > 0 ? `: ${bytes(step.done_bytes)}` : ''}</li>
+        <li class={{ muted: step !== current }}><span aria-hidden="true">{step === current ? '›' : '✓'}</span>{step.text}{step.done_bytes > 0 ? `: ${bytes(step.done_bytes)}` : ''}</li>
       {/each}
     </ol>
   {/if}

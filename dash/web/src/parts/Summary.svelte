@@ -11,7 +11,7 @@
 
 {#if lines.length + limits.length > 0}
   <ul class="small" data-summary>
-    {#each lines as line, i (i)}<li class:loss={line.loss} data-action={line.action}>{line.text}</li>{/each}
+    {#each lines as line, i (i)}<li class={{ loss: line.loss }} data-action={line.action}>{line.text}</li>{/each}
     {#if hidden > 0}<li><button type="button" class="button slim" onclick={() => (expanded = true)}>Show {hidden} more</button></li>{/if}
     {#each limits as limit, i (i)}<li class="muted">{limit}</li>{/each}
   </ul>

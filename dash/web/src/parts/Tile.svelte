@@ -31,7 +31,7 @@
   $effect(() => (measures ? untrack(() => poll(measure)) : undefined))
 </script>
 
-<a href="/vm/{vm.id}" class:large>
+<a href="/vm/{vm.id}" class={{ large }}>
   <span class="cut">{apps.replicaNames.get(vm.id) ?? (vm.name || vm.id)}</span>
   {#if large}<small>{unreachable ? 'unknown' : note}</small>{/if}
 </a>

@@ -62,7 +62,7 @@
         <span class="hidden-text">Holders and bookings</span>
         <div class="days numbers" data-days>
           {#each named as { fromMs }, i (fromMs)}
-            {@const [date, month] = dayClock(fromMs).split(' ')}
+            {const [date, month] = $derived(dayClock(fromMs).split(' '))}
             <div style:--from={place(view, fromMs)} style:--to={place(view, named[i + 1]?.fromMs ?? view.toMs)}>
               <button class="day" title="Show only this day" onclick={() => onday(fromMs)}>{weekday(fromMs)} {date} <span class="month">{month}</span></button>
             </div>

@@ -55,10 +55,10 @@
 </script>
 
 <svelte:window ondragover={over} ondragleave={() => (hovered = false)} ondrop={dropped} />
-<div class="drop" class:hovered data-drop>
+<div class={['drop', { hovered }]} data-drop>
   <p>Drop the app's directory or a tar archive here.</p>
   <p class="buttons">
-    <button type="button" class="button" class:main={upload === null} aria-disabled={waits} onclick={() => waits || directory.click()} data-pick-directory>Choose a directory…</button>
+    <button type="button" class={['button', { main: upload === null }]} aria-disabled={waits} onclick={() => waits || directory.click()} data-pick-directory>Choose a directory…</button>
     <button type="button" class="button" aria-disabled={waits} onclick={() => waits || archive.click()} data-pick-archive>Choose an archive…</button>
   </p>
   <input type="file" hidden webkitdirectory bind:this={directory} onchange={() => picked(directory)} />
@@ -69,7 +69,7 @@
   {#if upload?.contents === null}
     <p><strong>{upload.title}</strong>: {bytes(upload.archive.size)}. The app's files must be at the top of the archive.</p>
   {:else if upload !== null}
-    {@const { files, omitted, ignoreFiles, executable } = upload.contents}
+    {const { files, omitted, ignoreFiles, executable } = $derived(upload.contents)}
     <p><strong>{upload.title}</strong>: {plural(files, 'file')}, {bytes(upload.contents.bytes)}{ignoreFiles.length > 0 ? `, filtered by ${ignoreFiles.join(' and ')}` : ''}</p>
     {#if omitted.length > 0}<p data-omitted>Left out: {listed(omitted)}</p>{/if}
     {#if executable.length > 0}<p data-executable>Executable: {listed(executable)}</p>{/if}

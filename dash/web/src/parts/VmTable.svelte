@@ -39,25 +39,25 @@
   </thead>
   <tbody>
     {#each vms as vm (vm.id)}
-      {@const unwell = vmTrouble(vm)}
-      {@const tone = unwell?.tone ?? vmLook(vm.state, vmReason(vm)).tone}
-      {@const word = unwell?.word ?? vmLook(vm.state, vmReason(vm)).word}
-      {@const why = full && unwell !== null ? whyText(vm) : ''}
-      {@const endMs = endOf(vm) ?? Infinity}
-      {@const end = endMs !== Infinity ? clock(endMs, live.now) : vm.terms?.held ? 'held' : ''}
+      {const unwell = $derived(vmTrouble(vm))}
+      {const tone = $derived(unwell?.tone ?? vmLook(vm.state, vmReason(vm)).tone)}
+      {const word = $derived(unwell?.word ?? vmLook(vm.state, vmReason(vm)).word)}
+      {const why = $derived(full && unwell !== null ? whyText(vm) : '')}
+      {const endMs = $derived(endOf(vm) ?? Infinity)}
+      {const end = $derived(endMs !== Infinity ? clock(endMs, live.now) : vm.terms?.held ? 'held' : '')}
       <tr data-vm={vm.id}>
         <td>
           <span class="who">
             <a class="name cut" href="/vm/{vm.id}" title={vm.name}>{vm.name || vm.id}</a>{#if full}<span class="mono muted small">{vm.id}</span>{/if}
           </span>
           <span class="below muted small">
-            <span class="tag" class:loud={unwell !== null}><Shape {tone} />{word}</span>
+            <span class={['tag', { loud: unwell !== null }]}><Shape {tone} />{word}</span>
             {#if !together}<span class="cut">{vm.machine}</span>{/if}<span class="numbers">{bytes(vm.memory)}, {age(live.now - vm.createdMs)}</span>
           </span>
           <span class="below muted small"><span class="cut">{vm.subject}{endMs === Infinity ? '' : `, until ${end}`}</span></span>
           {#if why !== ''}<span class="muted small cut" title={why}>{why}</span>{/if}
         </td>
-        <td class="wide"><span class="tag" class:loud={unwell !== null}><Shape {tone} />{word}</span></td>
+        <td class="wide"><span class={['tag', { loud: unwell !== null }]}><Shape {tone} />{word}</span></td>
         {#if !together}<td class="wide"><a class="plain cut" href="/machine/{vm.machine}" title={vm.machine}>{vm.machine}</a></td>{/if}
         <td class="wide"><span class="cut" title={vm.subject}>{vm.subject}</span></td>
         {#if full || together}<td class="wide numbers muted">{end}</td>{/if}

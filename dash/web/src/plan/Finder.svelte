@@ -45,7 +45,7 @@
     <div class="found">
       <p role="status" data-found>
         {#if answer !== null}
-          {@const { overQuota, awaited } = answer.bookable}
+          {const { overQuota, awaited } = $derived(answer.bookable)}
           <strong>{foundText(answer)}</strong> <span class="numbers">{periodText(period, 0)}.</span>
           {#if overQuota > 0}Your quota leaves no room for {count(overQuota)} more.{/if}
           {#if awaited > 0}Others already wait for {count(awaited)} more.{/if}

@@ -53,8 +53,8 @@
       {#if machine.state === 'cordoned'}<p class="small"><Shape tone="shut" size={12} /><span class="cut" title={cordonText(machine)}>{cordonText(machine)}</span></p>{/if}
       {#if machine.care !== null}<p class="care small" data-care><Shape tone={careTone(machine.care.state)} size={12} /><span>{careText(machine.care, now)}</span></p>{/if}
       {#each holders.slice(0, BARS) as vm (vm.id)}
-        {@const end = endOf(vm) ?? now}
-        <a class="holder small" class:own={vm.subject === live.who?.subject} class:upkeep={vm.terms?.maintenance} class:open={end > view.toMs} style:--to={place(view, end)} href="/vm/{vm.id}">
+        {const end = $derived(endOf(vm) ?? now)}
+        <a class={['holder small', { own: vm.subject === live.who?.subject, upkeep: vm.terms?.maintenance, open: end > view.toMs }]} style:--to={place(view, end)} href="/vm/{vm.id}">
           <span class="cut"><b>{vm.subject}</b> {[untilText(vm, now), vm.name, vm.terms?.maintenance ? 'maintenance' : shareText(vm.terms)].filter((one) => one).join(' · ')}</span>
         </a>
       {/each}
@@ -62,15 +62,15 @@
       {#if gaps.length + lane.bookings.length > 0}
         <div class="strip">
           {#each gaps as gap (gap.fromMs)}
-            {@const label = `Book ${machine.name} ${gap.toMs > view.toMs ? `from ${clock(gap.fromMs, now)}` : periodText(gap, now)}`}
+            {const label = $derived(`Book ${machine.name} ${gap.toMs > view.toMs ? `from ${clock(gap.fromMs, now)}` : periodText(gap, now)}`)}
             <button class="small" style:--from={place(view, gap.fromMs)} style:--to={place(view, gap.toMs)} aria-label={label} title={label} onclick={(event) => book(event, gap)} data-gap></button>
           {/each}
           {#each lane.bookings as vm, i (vm.id)}
-            {@const times = periodOf(vm)}
-            {@const did = vm.terms?.maintenance ? 'plans a maintenance' : 'booked'}
-            {@const next = lane.bookings[i + 1]}
-            <a class="small" class:own={vm.subject === live.who?.subject} class:upkeep={vm.terms?.maintenance} style:--from={place(view, times.fromMs)} style:--to={place(view, times.toMs)} style:--next={next === undefined ? 1 : place(view, periodOf(next).fromMs)} href="/vm/{vm.id}" title="{vm.subject} {did} {periodText(times, now)} · {vm.name}" data-booked>
-              <span class="label"><span class="cut"><b>{vm.subject}</b> <span class:hidden-text={did === 'booked'}>{did}</span> {periodText(times, Math.max(times.fromMs, view.fromMs))} · {vm.name}</span></span>
+            {const times = $derived(periodOf(vm))}
+            {const did = $derived(vm.terms?.maintenance ? 'plans a maintenance' : 'booked')}
+            {const next = $derived(lane.bookings[i + 1])}
+            <a class={['small', { own: vm.subject === live.who?.subject, upkeep: vm.terms?.maintenance }]} style:--from={place(view, times.fromMs)} style:--to={place(view, times.toMs)} style:--next={next === undefined ? 1 : place(view, periodOf(next).fromMs)} href="/vm/{vm.id}" title="{vm.subject} {did} {periodText(times, now)} · {vm.name}" data-booked>
+              <span class="label"><span class="cut"><b>{vm.subject}</b> <span class={{ 'hidden-text': did === 'booked' }}>{did}</span> {periodText(times, Math.max(times.fromMs, view.fromMs))} · {vm.name}</span></span>
             </a>
           {/each}
         </div>
@@ -79,7 +79,7 @@
   </td>
   <td class="free numbers" data-free>
     {#if period !== null && !isOutdated}
-      {@const endMs = lane.gaps.find((gap) => gap.fromMs <= period.fromMs && period.fromMs < gap.toMs)?.toMs ?? Infinity}
+      {const endMs = $derived(lane.gaps.find((gap) => gap.fromMs <= period.fromMs && period.fromMs < gap.toMs)?.toMs ?? Infinity)}
       <span class="phone muted">Free</span> then{endMs < view.toMs ? `, until ${clock(endMs, period.fromMs)}` : ''}
     {:else}
       {#if lane.whyNot.length === 0 || spare.length > 0 || lane.freeFromMs > 0}<span class="phone muted">Free</span>{/if}
@@ -92,7 +92,7 @@
   </td>
   <td class="right">
     {#if !['host', 'cordoned', 'team'].some((why) => lane.whyNot.includes(why))}
-      {@const verb = period === null ? 'Reserve' : 'Book'}
+      {const verb = $derived(period === null ? 'Reserve' : 'Book')}
       <Act class="slim" denied={denial(live.who, 'launch')} onpress={() => onreserve(lane, period)} aria-label="{verb} {machine.name}">{verb}…</Act>
     {/if}
   </td>

@@ -62,7 +62,7 @@
       <li data-team={team.name}>
         <div class="what members">
           <span><strong>{team.name}</strong> <span class="muted small">{plural(team.machines, 'machine')}</span></span>
-          <span class="small" class:muted={team.members.length === 0}>{team.members.join(', ') || 'No members'}</span>
+          <span class={['small', { muted: team.members.length === 0 }]}>{team.members.join(', ') || 'No members'}</span>
         </div>
         <div class="acts"><Act class="slim" denied="" onpress={() => open(team)} aria-label="Edit the team {team.name}">Edit…</Act></div>
       </li>
@@ -75,7 +75,7 @@
 <Question bind:this={question} title="The team {name}" verb="Save the members" submit={save}>
   {#if offered.length > 0}
     <div class="names" role="group" aria-label="Members">
-      {#each offered as user (user)}<label class="check"><input type="checkbox" value={user} bind:group={ticked} /> {user}</label>{/each}
+      {#each offered as user (user)}<label class="check"><input type="checkbox" value={user} bind:checked={() => ticked.includes(user), (on) => (ticked = on ? [...ticked, user] : ticked.filter((one) => one !== user))} /> {user}</label>{/each}
     </div>
   {/if}
   <label>

@@ -115,7 +115,7 @@
   </p>
 {:else}
   {#if page.status.error !== ''}<p class="note warn gap" role="status">The app's status could not be updated: {page.status.error}</p>{/if}
-  {#if app.cause !== '' && app.rollout === 0 && !app.pending}<p class="note gap" class:warn={app.look.tone === 'warn' || app.look.tone === 'bad'}>{app.cause}</p>{/if}
+  {#if app.cause !== '' && app.rollout === 0 && !app.pending}<p class={['note gap', { warn: app.look.tone === 'warn' || app.look.tone === 'bad' }]}>{app.cause}</p>{/if}
   {#if page.denied('run') === '' && pane.id !== 'logs' && !app.pending}{#key app.release}<WrittenFiles {page} />{/key}{/if}
   {#if live.who !== null && page.denied('change') !== ''}
     <p class="muted small gap" data-rights>{page.denied('run') === '' ? 'You cannot change settings.' : 'Read-only.'} {page.denied('change')}</p>

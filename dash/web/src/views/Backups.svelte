@@ -127,7 +127,7 @@
     {#each warnings as text, i (i)}<p class="note warn">{text}</p>{/each}
     <ul class="items">
       {#each backups ?? [] as backup (backup.id)}
-        {@const time = dayClock(Date.parse(backup.time), true)}
+        {const time = $derived(dayClock(Date.parse(backup.time), true))}
         <li data-backup={backup.id}>
           <div class="what">
             <span><strong class="numbers">{time}</strong> <span class="mono muted small">{backup.id}</span></span>

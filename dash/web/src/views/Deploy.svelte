@@ -261,7 +261,7 @@
       <input class="field branch" placeholder="name" aria-label="Name of the app" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} data-kept-name />
     {/if}
     {#if kind !== 'upload' || (upload !== null && plan === null && !busy)}
-      <button class="button" class:main={plan === null} aria-disabled={busy || denied !== ''} title={denied || undefined} data-check>{plan === null ? 'Check' : 'Check again'}</button>
+      <button class={['button', { main: plan === null }]} aria-disabled={busy || denied !== ''} title={denied || undefined} data-check>{plan === null ? 'Check' : 'Check again'}</button>
     {/if}
     {#if busy && part === 'plan'}<button type="button" class="button" onclick={() => checking?.abort()} data-cancel-check>Cancel</button>{/if}
     {#if kind === 'compose'}<button type="button" class="button" disabled={busy} onclick={(event) => void addFile(event)} data-add-file>Add .env or another file</button>{/if}

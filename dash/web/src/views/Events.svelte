@@ -186,7 +186,7 @@
 
 <!-- svelte-ignore a11y_no_static_element_interactions -->
 <div
-  class:hatched={live.link === 'stale'}
+  class={{ hatched: live.link === 'stale' }}
   onpointerenter={(event) => (pointed = event.pointerType === 'mouse')}
   onpointerleave={() => (pointed = false)}
   onfocusin={() => (focused = true)}
@@ -203,9 +203,9 @@
         <tbody>
           {#each one.rows as row ('change' in row ? `${row.change.slice}:${row.change.seq}` : row.key)}
             {#if 'change' in row}
-              {@const { change, machines, regions } = row}
-              {@const deed = deedOf(change, machines.size > 1)}
-              {@const where = regions.size > 1 ? plural(regions.size, 'region') : live.region(change.region)?.city || change.region}
+              {const { change, machines, regions } = $derived(row)}
+              {const deed = $derived(deedOf(change, machines.size > 1))}
+              {const where = $derived(regions.size > 1 ? plural(regions.size, 'region') : live.region(change.region)?.city || change.region)}
               <tr data-seq={change.seq}>
                 <td class="numbers muted" title={stamp(change.timeMs)}>{clockMs(change.timeMs).slice(0, 8)}</td>
                 <td>{change.by}</td>

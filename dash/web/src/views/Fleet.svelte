@@ -392,11 +392,10 @@
   </div>
 {/if}
 
-<div class="work" class:split={table} class:plain>
+<div class={['work', { split: table, plain }]}>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions -->
   <div
-    class="stage"
-    class:zoomed
+    class={['stage', { zoomed }]}
     bind:this={stage}
     role="application"
     aria-label="Machine grid"

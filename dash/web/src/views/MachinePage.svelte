@@ -66,7 +66,7 @@
 <div class="head">
   <h1 tabindex="-1">{name}</h1>
   {#if machine !== undefined}
-    {@const look = machineLook(machine, late, host.facts?.host)}
+    {const look = $derived(machineLook(machine, late, host.facts?.host))}
     <span class="tag"><Shape tone={look.tone} />{look.word}</span>
     {#if host.facts?.isHost === false && live.has('admin')}<div class="tools"><button class="button" onclick={() => maintain.open(name)}>Maintenance…</button></div>{/if}
   {/if}

@@ -58,10 +58,10 @@
     </thead>
     <tbody>
       {#each shown as member (member.name)}
-        {@const look = memberLook(member)}
+        {const look = $derived(memberLook(member))}
         <tr data-member={member.name}>
           <td><a class="name" href="/members?q={member.name}">{member.name}</a> {#if member.self}<span class="muted">this node</span>{/if}</td>
-          <td><span class="tag" class:loud={look.tone === 'bad' || look.tone === 'warn'}><Shape tone={look.tone} />{look.word}{member.state === 'dead' && member.sinceMs > 0 ? ` for ${age(live.now - member.sinceMs)}` : ''}</span></td>
+          <td><span class={['tag', { loud: look.tone === 'bad' || look.tone === 'warn' }]}><Shape tone={look.tone} />{look.word}{member.state === 'dead' && member.sinceMs > 0 ? ` for ${age(live.now - member.sinceMs)}` : ''}</span></td>
           <td class="wide muted">{does(member.roles, member.runs)}{member.note !== '' ? `; ${member.note}` : ''}</td>
           <td class="wide">{#if member.region !== ''}<a href="/machines?region={member.region}">{member.region}</a>{:else}–{/if}</td>
           <td class="wide mono">{member.address || '–'}</td>
@@ -73,7 +73,7 @@
     </tbody>
   </table>
 {:else}
-  {@const look = memberLook(one)}
+  {const look = $derived(memberLook(one))}
   <Needs all={trouble.all.filter((each) => each.subject?.name === one.name && each.view === 'members').map((each) => ({ ...each, act: 'All nodes', href: '/members' }))} />
   <section class="one" data-member={one.name} aria-label={one.name}>
     <dl class="facts">

@@ -103,7 +103,7 @@
       {:else}<div class="what"><strong>{origin}/…</strong><span class="muted small">set by {webhook.value.by}; the rest of the URL is secret</span></div>{/if}
     </li>
     {#if origin !== null}
-      {@const posts = webhook.value?.notices === true}
+      {const posts = $derived(webhook.value?.notices === true)}
       <li data-posts-notices>
         <div class="what"><span>Notices of reservations are {posts ? 'posted' : 'not posted'}</span><span class="muted small">They name the owner when a turn or a booking begins, before the end, and when somebody else ends it.</span></div>
         <div class="acts"><Act class="slim" {denied} onpress={() => void setNotices(!posts)}>{posts ? 'Stop posting' : 'Post them'}</Act></div>

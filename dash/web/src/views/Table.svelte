@@ -333,14 +333,11 @@
     <div role="rowgroup">
       <div class="spacer" style:height="{scrollHeight(total, ROW_PX)}px">
         {#each { length: slots } as _, slot (slot)}
-          {@const row = rows[slot]}
+          {const row = $derived(rows[slot])}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_interactive_supports_focus -->
           <div
             id="{id}-{slot}"
-            class="row"
-            class:at={slot === slotOfCursor}
-            class:stale={row?.word === 'stale' || row?.word === 'unreachable'}
-            class:unused={row === null || row === undefined}
+            class={['row', { at: slot === slotOfCursor, stale: row?.word === 'stale' || row?.word === 'unreachable', unused: row === null || row === undefined }]}
             role="row"
             aria-rowindex={rowOf(slot) + 2}
             aria-selected={row !== null && row !== undefined && row.index === selected}
@@ -352,7 +349,7 @@
             }}
           >
             {#if row !== null && row !== undefined}
-              {@const percent = row.detail === null ? takenPercent(row.cell) : takenOf([row.detail])}
+              {const percent = $derived(row.detail === null ? takenPercent(row.cell) : takenOf([row.detail]))}
               <span role="gridcell" class="name">{row.detail?.name ?? `machine ${row.index}`}</span>
               <span role="gridcell">{fleet.regions[row.region]?.code ?? ''}</span>
               <span role="gridcell" class="use">
@@ -360,7 +357,7 @@
                   <span class="bar"><Bar total={100} free={100 - percent} /></span>
                   <span class="n part">{padded(percent, 3)} %</span>
                 {:else}
-                  <span class:late={row.word !== 'cordoned'}>{row.word}</span>
+                  <span class={{ late: row.word !== 'cordoned' }}>{row.word}</span>
                 {/if}
               </span>
               <span role="gridcell" class="labels" title={row.labels}>{row.labels ?? '…'}</span>

@@ -83,10 +83,10 @@
     </defs>
     <path d={shape} />
     {#each lights as one (one.region.code)}
-      {@const lack = lackOf(one.region.code)}
+      {const lack = $derived(lackOf(one.region.code))}
       <!-- The list below has the same links for the keyboard. -->
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
-      <g class:near={one.region.code === target} class:partly={lack !== ''} class:dark={lack === 'unreachable'} data-light={one.region.code} onclick={(event) => route.go(pathOf(pressed(event) ?? one.region))}>
+      <g class={{ near: one.region.code === target, partly: lack !== '', dark: lack === 'unreachable' }} data-light={one.region.code} onclick={(event) => route.go(pathOf(pressed(event) ?? one.region))}>
         <title>{one.region.city || one.region.code}{lack && `: ${lack}`}</title>
         <circle class="glow" cx={one.x} cy={one.y} r="18" />
         <circle class="light" cx={one.x} cy={one.y} r="5.5" />
@@ -101,7 +101,7 @@
   </div>
   <ul class="small" aria-label="Regions" data-regions>
     {#each sites as region (region.code)}
-      {@const lack = lackOf(region.code)}
+      {const lack = $derived(lackOf(region.code))}
       <li class="tag">{#if lack !== ''}<Shape tone="warn" size={12} />{/if}<a href={pathOf(region)}>{region.city || region.code}{lack && `: ${lack}`}</a></li>
     {/each}
   </ul>

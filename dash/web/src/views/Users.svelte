@@ -115,9 +115,9 @@
   {/if}
   <ul class="items">
     {#each rows as user (user.name)}
-      {@const quota = quotaOf(user.name)}
-      {@const joined = teams.value?.teams.filter(({ members }) => members.includes(user.name)) ?? []}
-      {@const self = user.name === live.who?.subject}
+      {const quota = $derived(quotaOf(user.name))}
+      {const joined = $derived(teams.value?.teams.filter(({ members }) => members.includes(user.name)) ?? [])}
+      {const self = $derived(user.name === live.who?.subject)}
       <li data-user={user.name}>
         <div class="what"><span><strong>{user.name}</strong>{#if self}<span class="muted">&nbsp;(you)</span>{/if}</span><span class="muted small">{accessOf(user)}</span></div>
         <div class="what small apps">
@@ -162,7 +162,7 @@
     <div class="bar"><h2 id="default-title">Default quota</h2><span class="muted small">for each user who has no quota</span></div>
     <ul class="items">
       <li>
-        <div class="what"><span class:muted={fallback === null}>{unknownQuotas || (fallback === null ? 'None: such users have no limit.' : limitsOf(fallback))}</span></div>
+        <div class="what"><span class={{ muted: fallback === null }}>{unknownQuotas || (fallback === null ? 'None: such users have no limit.' : limitsOf(fallback))}</span></div>
         <div class="acts"><Act class="slim" denied={unknownQuotas} onpress={() => limiting.open(null, fallback)} aria-label="Set the default quota" data-limit>Set…</Act></div>
       </li>
     </ul>

@@ -191,7 +191,7 @@
   {#if refused !== null}<p class="note bad">{refused.message} <span class="muted">{refused.hint}</span></p>{/if}
 </div>
 {#if vm === null && ending !== undefined && error?.replacedBy === ''}
-  {@const cause = causeText(past.find(({ type }) => type === ending.type) ?? ending, live.who?.subject ?? '')}
+  {const cause = $derived(causeText(past.find(({ type }) => type === ending.type) ?? ending, live.who?.subject ?? ''))}
   <p class="note" data-forgotten>{ending.name} on <a href="/machine/{ending.machine}">{ending.machine}</a> ended at {clock(ending.timeMs, live.now)}{cause && `, because ${cause}`}. The cluster has only its history now.</p>
 {:else if error !== null && (gone === 0 || error.status !== 404)}
   <p class="note bad" role="alert">

@@ -189,7 +189,7 @@
   {/if}
 {/if}
 {#if outcome !== null}
-  <p class="note outcome" class:bad={outcome.isRefusal} role={outcome.isRefusal ? 'alert' : 'status'} data-outcome>
+  <p class={['note outcome', { bad: outcome.isRefusal }]} role={outcome.isRefusal ? 'alert' : 'status'} data-outcome>
     {outcome.text} <button class="button slim" onclick={() => (outcome = null)}>Dismiss</button>
   </p>
 {/if}
