@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(flylight VERSION 0.21.0 LANGUAGES C)
 
 # The whole build: a pure archive and a shell archive per room (DESIGN 12), two programs, the tests.
@@ -12,10 +12,24 @@ option(FLY_CLIENT_ONLY "build only flyrpc, which needs fewer libraries" OFF)
 option(FLY_PORTABLE "depend on no library whose name differs between distributions (deploy/package)" OFF)
 set(FLY_NATIVE "" CACHE PATH "for a cross build: the programs of a native one, to be run meanwhile")
 
-set(CMAKE_C_STANDARD 11)
+# Clang builds the fuzzers, and packages for another architecture.
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(NOT CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL oldest_${CMAKE_C_COMPILER_ID})
+    message(FATAL_ERROR "Flylight needs GCC ${oldest_GNU} or later, but ${CMAKE_C_COMPILER} is "
+        "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR}, and set CC or PATH.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+# Only in this mode does Debian's ccache notice a change to a file behind #embed.
+if(CMAKE_C_COMPILER_LAUNCHER)
+    list(PREPEND CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1)
+endif()
+# Otherwise {0} clears only a union's first member, and protobuf-c initializes each oneof that way.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>)
 # what is installed does not know where it was built
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -72,15 +86,6 @@ function(fly_library name)
     add_library(${name} STATIC ${sources})
     target_link_libraries(${name} PUBLIC ${ARG_LINK} PRIVATE fly_options fly_sanitize)
     target_include_directories(${name} PUBLIC ${PROJECT_SOURCE_DIR})
-endfunction()
-
-# ccache does not see the files behind .incbin, so their checksums go on the command line.
-function(embeds source)
-    foreach(file ${ARGN})
-        file(MD5 ${file} sum)
-        set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -DFLY_EMBEDS_${sum})
-        set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
-    endforeach()
 endfunction()
 
 add_subdirectory(proto)

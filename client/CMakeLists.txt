@@ -1,20 +1,5 @@
 # client/: libflyrpc (connect, call, mint, watch), the subcommands in rooms of their own, the program.
 
-# The Compose files of `flyrpc add`, and the script of a major upgrade, are embedded.
-set(templates ${CMAKE_CURRENT_SOURCE_DIR}/command/database/templates)
-file(GLOB template_files ${templates}/*)
-set_property(SOURCE command/database/kinds.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_TEMPLATES_DIR="${templates}")
-embeds(command/database/kinds.c ${template_files})
-
-set(builder_script ${CMAKE_CURRENT_SOURCE_DIR}/deploy/builder/builder.sh)
-set_property(SOURCE deploy/builder/host_build.c APPEND PROPERTY
-    COMPILE_DEFINITIONS FLY_BUILDER_SCRIPT="${builder_script}")
-embeds(deploy/builder/host_build.c ${builder_script})
-
-set(python ${CMAKE_CURRENT_SOURCE_DIR}/source/detect/python)
-set_property(SOURCE source/detect/python_serving.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_PYTHON_DIR="${python}")
-embeds(source/detect/python_serving.c ${python}/server_hooks.py ${python}/collect_static.py)
-
 fly_library(fly_client GLOB lib/*.c lib/*/*.c LINK fly_rpc fly_nng fly_feed PkgConfig::JANSSON PkgConfig::UTF8PROC m)
 # These read projects. A node links fly_client, and needs none of them.
 fly_library(fly_project GLOB source/compose/*.c source/detect/*.c source/toml/*.c LINK fly_client PkgConfig::YAML)

@@ -23,5 +23,4 @@ add_custom_command(
     COMMAND ${CMAKE_COMMAND} -DDIST=${dist} -DOUT=${pages} -P ${CMAKE_CURRENT_SOURCE_DIR}/assets.cmake
     DEPENDS ${dist_files} ${CMAKE_CURRENT_SOURCE_DIR}/assets.cmake
     VERBATIM)
-set_source_files_properties(${pages} PROPERTIES OBJECT_DEPENDS "${dist_files}")
 target_sources(fly_dash PRIVATE ${pages})

@@ -1,4 +1,4 @@
-# cmake -DDIST=<folder or empty> -DOUT=<file.c> -P assets.cmake: the pages as one C file with .incbin.
+# cmake -DDIST=<folder or empty> -DOUT=<file.c> -P assets.cmake: the pages as one C file with #embed.
 # DIST/manifest.txt has a line for each file: path|mime|etag|gz-file. Without DIST the table is empty.
 
 set(data "")
@@ -21,13 +21,9 @@ if(DIST)
         if(path MATCHES "^/assets/")
             set(hashed true)
         endif()
-        string(APPEND data "__asm__(\".section .rodata\\n.global fly_asset_${count}\\n"
-            ".global fly_asset_${count}_end\\nfly_asset_${count}:\\n.incbin \\\"${file}\\\"\\n"
-            "fly_asset_${count}_end:\\n.byte 0\\n.previous\");\n"
-            "extern const uint8_t fly_asset_${count}[];\n"
-            "extern const uint8_t fly_asset_${count}_end[];\n")
+        string(APPEND data "static const uint8_t asset_${count}[] = {\n#embed \"${file}\"\n};\n")
         string(APPEND rows "    {\"${path}\", \"${mime}\", \"\\\"${etag}\\\"\", ${hashed},\n"
-            "     fly_asset_${count}, fly_asset_${count}_end},\n")
+            "     asset_${count}, asset_${count} + sizeof asset_${count}},\n")
         math(EXPR count "${count} + 1")
     endforeach()
 endif()

@@ -19,13 +19,19 @@ set(node_headers ${api_headers} <uv.h> <fly/v1/keys.pb-c.h> <fly/v1/slice.pb-c.h
 target_precompile_headers(fly_cluster PRIVATE ${node_headers})
 target_precompile_headers(fly_platform PRIVATE ${node_headers} <fly/v1/app_nodes.pb-c.h>)
 
+set(light_options -Og)
+if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+    # -O2 implies these, and GCC uses a precompiled header only with the same ones.
+    list(APPEND light_options -munroll-only-small-loops -mvzeroupper)
+endif()
+
 # optimize_lightly(TARGET REGEX): for the target's sources whose path in the repository matches
 function(optimize_lightly target pattern)
     get_target_property(sources ${target} SOURCES)
     foreach(source ${sources})
         file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${source})
         if(path MATCHES "^(${pattern})/")
-            set_property(SOURCE ${source} TARGET_DIRECTORY ${target} APPEND PROPERTY COMPILE_OPTIONS -Og)
+            set_property(SOURCE ${source} TARGET_DIRECTORY ${target} APPEND PROPERTY COMPILE_OPTIONS ${light_options})
         endif()
     endforeach()
 endfunction()

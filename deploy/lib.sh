@@ -82,6 +82,15 @@ side_by_side() {
     above_progress "$1" | "${@:2}" </dev/null
 }
 
+# require_build_tools - apt cannot install these, so their absence is reported before any package is installed
+require_build_tools() {
+    local gcc cmake
+    gcc=$("${CC:-cc}" -dumpfullversion 2>/dev/null) || true
+    cmake=$(cmake --version 2>/dev/null | sed -n '1s/.* //p') || true
+    printf '%s\n' 16 "$gcc" | sort -VC && printf '%s\n' 4.4 "$cmake" | sort -VC ||
+        die "the build needs GCC 16 and CMake 4.4 or later. PATH has GCC: ${gcc:-none}, and CMake: ${cmake:-none}"
+}
+
 # build_programs LOG TARGET... - in build/release
 build_programs() {
     local start=$SECONDS cores

@@ -106,33 +106,17 @@ target_link_libraries(flyvolume PRIVATE fly_standby_tool fly_options fly_sanitiz
 
 # The program of useless machines.
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
-set(page ${CMAKE_CURRENT_SOURCE_DIR}/platform/runtime/guest/useless.html)
 add_executable(flyuseless platform/runtime/guest/useless.c)
 target_link_libraries(flyuseless PRIVATE fly_options PkgConfig::MICROHTTPD)
-set_source_files_properties(platform/runtime/guest/useless.c PROPERTIES
-    COMPILE_DEFINITIONS FLY_USELESS_PAGE="${page}" OBJECT_DEPENDS ${page})
 
 # What serves a folder that has no program.
 add_executable(flysite platform/runtime/guest/site.c platform/runtime/guest/site_cache.c
     platform/runtime/guest/site_tags.c)
 target_link_libraries(flysite PRIVATE fly_options PkgConfig::MICROHTTPD)
 
-set(script ${CMAKE_CURRENT_SOURCE_DIR}/platform/runtime/agent/volume/volumes.sh)
-set(upgrades ${CMAKE_CURRENT_SOURCE_DIR}/platform/runtime/agent/volume/upgrades.sh)
-set_source_files_properties(platform/runtime/agent/volume/script.c PROPERTIES
-    COMPILE_DEFINITIONS "FLY_VOLUMES_SCRIPT=\"${script}\";FLY_UPGRADES_SCRIPT=\"${upgrades}\""
-    OBJECT_DEPENDS "${script};${upgrades}")
-
 set(data ${CMAKE_SOURCE_DIR}/data)
-set_source_files_properties(inventory/inventory_shipped.c PROPERTIES
-    COMPILE_DEFINITIONS FLY_DATA_DIR="${data}"
-    OBJECT_DEPENDS "${data}/regions.csv;${data}/machines.csv")
 install(TARGETS flynode RUNTIME COMPONENT programs)
 install(TARGETS flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume
     RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/flylight COMPONENT programs)
 install(FILES ${data}/regions.csv ${data}/machines.csv
     DESTINATION ${CMAKE_INSTALL_DATADIR}/flylight COMPONENT programs)
-
-file(GLOB volume_scripts platform/runtime/agent/volume/*.sh)
-embeds(platform/runtime/agent/volume/script.c ${volume_scripts})
-embeds(inventory/inventory_shipped.c ${data}/regions.csv ${data}/machines.csv)

@@ -7,17 +7,24 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 
-#define TEMPLATE(name, suffix)                                                                     \
-    __asm__(".section .rodata\nfly_template_" #name ":\n.incbin \"" FLY_TEMPLATES_DIR              \
-            "/" #name suffix "\"\n.byte 0\n.previous");                                            \
-    extern const char fly_template_##name[]
-
-TEMPLATE(postgres, ".yaml");
-TEMPLATE(mariadb, ".yaml");
-TEMPLATE(redis, ".yaml");
-TEMPLATE(upgrade, ".sh");
-TEMPLATE(tls, ".sh");
-TEMPLATE(collations, ".sh");
+static const char fly_template_postgres[] = {
+#embed "templates/postgres.yaml" suffix(, )
+    '\0'};
+static const char fly_template_mariadb[] = {
+#embed "templates/mariadb.yaml" suffix(, )
+    '\0'};
+static const char fly_template_redis[] = {
+#embed "templates/redis.yaml" suffix(, )
+    '\0'};
+static const char fly_template_upgrade[] = {
+#embed "templates/upgrade.sh" suffix(, )
+    '\0'};
+static const char fly_template_tls[] = {
+#embed "templates/tls.sh" suffix(, )
+    '\0'};
+static const char fly_template_collations[] = {
+#embed "templates/collations.sh" suffix(, )
+    '\0'};
 
 #define IMAGE_LINE "\n    image: "
 

@@ -50,9 +50,9 @@ enum {
     OUTPUT_DENIED
 };
 
-__asm__(".section .rodata\n.global fly_builder_script\nfly_builder_script:\n"
-        ".incbin \"" FLY_BUILDER_SCRIPT "\"\n.byte 0\n.previous");
-extern char fly_builder_script[] __asm__("fly_builder_script");
+static char fly_builder_script[] = {
+#embed "builder.sh" suffix(, )
+    '\0'};
 
 struct job {
     const struct builder_request *request;

@@ -18,13 +18,12 @@
 
 enum { THREADS = 32 };
 
-#define EMBED(name)                                                                                \
-    __asm__(".section .rodata\n.global fly_python_" #name "\nfly_python_" #name ":\n"              \
-            ".incbin \"" FLY_PYTHON_DIR "/" #name ".py\"\n.byte 0\n.previous");                    \
-    extern const char fly_python_##name[]
-
-EMBED(server_hooks);
-EMBED(collect_static);
+static const char fly_python_server_hooks[] = {
+#embed "python/server_hooks.py" suffix(, )
+    '\0'};
+static const char fly_python_collect_static[] = {
+#embed "python/collect_static.py" suffix(, )
+    '\0'};
 
 /* Each of these steps is in the digests of live apps, so an edit would restart those apps. */
 #define COLLECT_STEP(message)                                                                      \

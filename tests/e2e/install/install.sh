@@ -59,7 +59,7 @@ step "a program of others: find_package, pkg-config"
 mkdir "$tmp/app"
 cp "$root"/tests/unit/example/{greeter.proto,server.c,client.c} "$tmp/app"
 cat >"$tmp/app/CMakeLists.txt" <<'CMAKE'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(app C)
 find_package(flylight REQUIRED)
 fly_proto_library(greeter PROTOS greeter.proto)
@@ -88,13 +88,13 @@ expect_exit 0 "${away[@]}" gcc -I "$tmp/app/build/greeter.gen" -o "$tmp/client" 
     "$tmp/app/build/greeter.gen/greeter.pb-c.c" "$tmp/app/build/greeter.gen/greeter.rpc.c" \
     $(pkg-config --cflags --libs flylight)
 
-step "each installed header compiles alone"
+step "each installed header compiles alone, also in a C11 program"
 mkdir "$tmp/headers"
 while read -r header; do
     echo "#include \"proto/$header\"" >"$tmp/headers/${header//\//_}.c"
 done < <(grep -v '^#' "$root/proto/package/headers.txt")
 # shellcheck disable=SC2046
-expect_exit 0 "${away[@]}" gcc -fsyntax-only -Wall -Werror $(pkg-config --cflags flylight) "$tmp"/headers/*.c
+expect_exit 0 "${away[@]}" gcc -std=c11 -fsyntax-only -Wall -Werror $(pkg-config --cflags flylight) "$tmp"/headers/*.c
 
 step "the program of others from a git URL, by FetchContent"
 git -C "$root" rev-parse --git-dir >/dev/null 2>&1 || { skip_part "FetchContent: needs a git checkout"; exit 0; }

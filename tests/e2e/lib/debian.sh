@@ -37,6 +37,19 @@ debian_copy_sources() {
     done
 }
 
+# debian_add_build_tools DIRECTORY - copies this machine's GCC and CMake there, because Debian's are too old
+debian_add_build_tools() {
+    local tree program
+    for tree in "$(gcc -print-file-name=include)/../../../../.." "$(dirname "$(realpath "$(command -v cmake)")")/.."; do
+        tree=$(realpath "$tree")
+        [ "$tree" != /usr ] || die "cannot copy a GCC or CMake that is installed in /usr"
+        cp -a --parents "$tree" "$1"
+    done
+    for program in cc gcc cmake ctest; do
+        cp -a --remove-destination "$(command -v "$program")" "$1/usr/local/bin/"
+    done
+}
+
 # debian_do FOLDER COMMAND... - runs it in there, with mounts and processes that end with it. The folder
 # becomes the root, and not by chroot, behind which the kernel makes no user namespaces for VMs.
 # With FLY_DEBIAN_DEVICES=1, the command sees this machine's /dev, where new loop devices appear.
@@ -56,7 +69,7 @@ debian_do() {
         pivot_root . .
         umount -l .
         cd /
-        exec /usr/bin/env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb \
+        exec /usr/bin/env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb \
             ${http_proxy:+http_proxy="$http_proxy"} ${https_proxy:+https_proxy="$https_proxy"} \
             "${@:2}"' - "$@" </dev/null
 }

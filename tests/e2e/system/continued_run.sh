@@ -20,7 +20,7 @@ hangs) sleep 600 ;;
 esac
 END
 cat >CMakeLists.txt <<'END'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(steps NONE)
 enable_testing()
 if(CMAKE_BINARY_DIR MATCHES "/release$")

@@ -10,7 +10,7 @@ cp "$root/deploy/lib.sh" deploy
 cp -r "$root"/tests/{run,runner} tests
 printf 'optional:\n    fly-absent\n' >deploy/packages
 cat >CMakeLists.txt <<'END'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(first NONE)
 enable_testing()
 add_custom_command(OUTPUT bin/program COMMAND sh -c "$ENV{PATH_OF_COMPILER}")
@@ -39,6 +39,18 @@ printf '#!/bin/sh\necho "${USER_ID:-0}"\n' >"$tmp/bin/id"
 chmod +x "$tmp"/bin/*
 unset FLY_CI FLY_APT_LOG
 run=(env "PATH=$tmp/bin:$PATH" tests/run)
+
+step "an older or missing build tool is refused before anything is installed"
+mkdir "$tmp/older"
+printf '#!/bin/sh\necho cmake version 3.31.6\n' | install /dev/stdin "$tmp/older/cmake"
+printf '#!/bin/sh\necho 14.2.0\n' | install /dev/stdin "$tmp/older/gcc"
+expect_exit 1 env "PATH=$tmp/bin:$tmp/older:$PATH" tests/run
+expect_text "$err" "and CMake: 3.31.6"
+CC=$tmp/older/gcc expect_exit 1 "${run[@]}"
+expect_text "$err" "needs GCC 16 and CMake 4.4 or later. PATH has GCC: 14.2.0,"
+CC=$tmp/absent expect_exit 1 "${run[@]}"
+expect_text "$err" "PATH has GCC: none,"
+[ ! -e "$tmp/installing" ] || fail "packages were installed"
 
 step "a user who is not root learns what to install, and the tests run"
 USER_ID=1000 COMPILER_STATUS=0 expect_exit 0 "${run[@]}"

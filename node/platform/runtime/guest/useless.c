@@ -32,9 +32,9 @@ enum {
 };
 
 /* node/platform/runtime/guest/useless.html, with {{NAME}} wherever a fact goes */
-__asm__(".section .rodata\n.global useless_page\nuseless_page:\n"
-        ".incbin \"" FLY_USELESS_PAGE "\"\n.byte 0\n.previous");
-extern const char useless_page[];
+static const char useless_page[] = {
+#embed "useless.html" suffix(, )
+    '\0'};
 
 struct life {
     int64_t seconds;

@@ -8,10 +8,10 @@
 
 enum { FIXED_ARGUMENTS = 6, MORE_MAX = 4, PATH_SIZE = PATH_MAX + VOLUME_PATH_SIZE };
 
-__asm__(".section .rodata\n.global fly_volumes_script\nfly_volumes_script:\n"
-        ".incbin \"" FLY_UPGRADES_SCRIPT "\"\n.incbin \"" FLY_VOLUMES_SCRIPT
-        "\"\n.byte 0\n.previous");
-extern const char fly_volumes_script[] __asm__("fly_volumes_script");
+static const char fly_volumes_script[] = {
+#embed "upgrades.sh" suffix(, )
+#embed "volumes.sh" suffix(, )
+    '\0'};
 
 const char *volumes_script(void)
 {
