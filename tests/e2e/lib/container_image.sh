@@ -9,7 +9,7 @@ add_programs() {
     local name
     for name in "$@"; do
         cp -L "$(command -v "$name")" "$layer/usr/bin/"
-        ldd "$(command -v "$name")" | grep -o '/[^ ]*'
+        image_ldd "$(command -v "$name")" | grep -o '/[^ ]*'
     done | sed -E 's,^/lib,/usr/lib,' | sort -u | xargs cp -Ln --parents -t "$layer"
 }
 

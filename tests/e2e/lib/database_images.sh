@@ -8,7 +8,7 @@ find_postgres
 
 # copy_libraries TREE FILE... - the shared libraries that these files load
 copy_libraries() {
-    ldd "${@:2}" | grep -oP '\s\K/\S+' | sort -u | xargs cp -L --parents -t "$1" || fail "cannot copy libraries"
+    image_ldd "${@:2}" | grep -oP '\s\K/\S+' | sort -u | xargs cp -L --parents -t "$1" || fail "cannot copy libraries"
 }
 
 # base_tree TREE PROGRAM... - a shell, the programs, and the user "service", who owns /data

@@ -114,6 +114,10 @@ skip() {
 # skip_part WORDS - the script leaves a part out, and `tests/run` lists why
 skip_part() { printf '%s: skipped: %s\n' "$script" "$*"; }
 
+# image_ldd FILE... - ldd for the files of an image. That has no ld.so.conf, which here may prefer GCC's own libstdc++.
+debian_libraries=/lib/$HOSTTYPE-linux-gnu
+image_ldd() { LD_LIBRARY_PATH=${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$debian_libraries ldd "$@"; }
+
 # needs PROGRAM... - skips the script unless these are installed; "python3:NAME" is a Python module
 needs() {
     local each

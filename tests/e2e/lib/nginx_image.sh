@@ -19,7 +19,7 @@ step "an image of Debian's nginx in a registry"
 tree=$tmp/image
 mkdir -p "$tree"/{etc,tmp,var/lib/nginx,var/log/nginx}
 cp "$nginx" "$tree/nginx"
-{ printf '%s\n' /bin/sh /bin/sed; ldd /bin/sh /bin/sed "$nginx" | grep -o '/[^ :]*\.so[^ ]*'; } | sort -u |
+{ printf '%s\n' /bin/sh /bin/sed; image_ldd /bin/sh /bin/sed "$nginx" | grep -o '/[^ :]*\.so[^ ]*'; } | sort -u |
     xargs cp -L --parents -t "$tree"
 printf 'root:x:0:0::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n' >"$tree/etc/passwd"
 printf 'root:x:0:\nnogroup:x:65534:\n' >"$tree/etc/group"

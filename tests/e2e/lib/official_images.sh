@@ -34,7 +34,7 @@ shell_tree() {
 
 # add_libraries TREE FILE... - this machine's libraries that the files load, unless the tree has its own
 add_libraries() {
-    LD_LIBRARY_PATH=$1/usr/lib/$(uname -m)-linux-gnu ldd "${@:2}" 2>/dev/null | grep -oP '\s\K/\S+' | grep -v "^$1/" |
+    LD_LIBRARY_PATH=$1/usr/lib/$(uname -m)-linux-gnu image_ldd "${@:2}" 2>/dev/null | grep -oP '\s\K/\S+' | grep -v "^$1/" |
         sed 's,^/lib,/usr/lib,' | sort -u | xargs cp -Ln --parents -t "$1"
 }
 

@@ -12,7 +12,7 @@ add_program() {
     local name
     for name in "$@"; do
         cp -L "$(command -v "$name")" "$layers/0/usr/bin/"
-        ldd "$(command -v "$name")" | grep -o '/[^ ]*'
+        image_ldd "$(command -v "$name")" | grep -o '/[^ ]*'
     done | sort -u | while read -r name; do
         mkdir -p "$layers/0/$(dirname "$(realpath -s "/usr${name#/usr}")")"
         cp -L "$name" "$layers/0/usr${name#/usr}"

@@ -26,7 +26,7 @@ fill_layer() (
     umask 022
     mkdir -p "$layer/usr/share/zoneinfo"
     cp -rL --parents -t "$layer" "$@" || fail "cannot copy PostgreSQL"
-    LD_PRELOAD='' ldd "$@" 2>/dev/null | grep -oP '^\s+(\S+ => )?\K/\S+' | sed 's,^/lib,/usr/lib,' | sort -u |
+    LD_PRELOAD='' image_ldd "$@" 2>/dev/null | grep -oP '^\s+(\S+ => )?\K/\S+' | sed 's,^/lib,/usr/lib,' | sort -u |
         xargs cp -Ln --parents -t "$layer"
 )
 

@@ -48,7 +48,9 @@ def postgres_image(version):
 
 
 def with_libraries(files):
-    libraries = re.findall(r"(/\S+) \(0x", output_of("ldd", *files.values()))
+    # The image has no ld.so.conf, which here may prefer GCC's own libstdc++.
+    debian = os.environ | {"LD_LIBRARY_PATH": f"/lib/{os.uname().machine}-linux-gnu"}
+    libraries = re.findall(r"(/\S+) \(0x", output_of("ldd", *files.values(), env=debian))
     return files | {path: path for path in libraries}
 
 

@@ -53,7 +53,7 @@ image_add_libraries() {
     local own
     own=$(find "$tree" -name '*.so.*' -printf '%h\n' | sort -u | paste -sd:)
     find "$tree" -type f \( -perm -u+x -o -name '*.so' -o -name '*.so.*' \) -print0 |
-        xargs -0 sh -c 'LD_LIBRARY_PATH=$0 exec ldd "$@"' "$own" 2>/dev/null |
+        xargs -0 sh -c 'LD_LIBRARY_PATH=$0 exec ldd "$@"' "${own:+$own:}$debian_libraries" 2>/dev/null |
         grep -oP '^\s+(\S+ => )?\K/\S+(?= \(0x)' | grep -v "^$tree/" | sed -E 's,^/lib,/usr/lib,' | sort -u |
         xargs cp -Ln --parents -t "$tree"
 }
