@@ -1,6 +1,7 @@
 #include "node/admin/front_teams.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

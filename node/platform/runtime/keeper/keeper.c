@@ -335,7 +335,8 @@ static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64
         k->turn = turn >= 0 ? turn : k->turn;
         k->ending = want == CTL_END;
     }
-    switch (k->ending ? CTL_END : want) {
+    want = k->ending ? CTL_END : want;
+    switch (want) {
     case CTL_END:
     case CTL_STOP:
         obey(k, sleep_stop(&k->sleep, &k->life, grace_ms, now));

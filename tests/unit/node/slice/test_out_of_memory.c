@@ -40,7 +40,7 @@ static int fail_check(bool forgets)
         fly_check_failed("a.c", 7, "p != NULL");
     }
     assert_int_equal(waitpid(child, &status, 0), child);
-    rewind(file);
+    assert_int_equal(fseek(file, 0, SEEK_SET), 0);
     output[fread(output, 1, sizeof output - 1, file)] = '\0';
     assert_int_equal(fclose(file), 0);
     return status;
