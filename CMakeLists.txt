@@ -30,6 +30,10 @@ if(CMAKE_C_COMPILER_LAUNCHER)
 endif()
 # Otherwise {0} clears only a union's first member, and protobuf-c initializes each oneof that way.
 add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>)
+# Debian's GCC does this by itself. An unused library would slow each start, and become a dependency of the package.
+if(NOT FLY_SANITIZE)
+    add_link_options(LINKER:--as-needed,--build-id)
+endif()
 # what is installed does not know where it was built
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
