@@ -25,14 +25,15 @@ set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 # Only in this mode does Debian's ccache notice a change to a file behind #embed.
-if(CMAKE_C_COMPILER_LAUNCHER)
+file(REAL_PATH ${CMAKE_C_COMPILER} compiler)
+if(CMAKE_C_COMPILER_LAUNCHER OR compiler MATCHES "/ccache$")
     list(PREPEND CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1)
 endif()
 # Otherwise {0} clears only a union's first member, and protobuf-c initializes each oneof that way.
 add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>)
 # Debian's GCC does this by itself. An unused library would slow each start, and become a dependency of the package.
 if(NOT FLY_SANITIZE)
-    add_link_options(LINKER:--as-needed,--build-id)
+    add_link_options(LINKER:--as-needed,--build-id,--enable-new-dtags)
 endif()
 # what is installed does not know where it was built
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)

@@ -20,7 +20,7 @@ target_precompile_headers(fly_cluster PRIVATE ${node_headers})
 target_precompile_headers(fly_platform PRIVATE ${node_headers} <fly/v1/app_nodes.pb-c.h>)
 
 set(light_options -Og)
-if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT CMAKE_BUILD_TYPE STREQUAL Debug)
     # -O2 implies these, and GCC uses a precompiled header only with the same ones.
     list(APPEND light_options -munroll-only-small-loops -mvzeroupper)
 endif()

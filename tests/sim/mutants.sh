@@ -15,7 +15,8 @@ mapfile -t paths < <([ $# -eq 0 ] || realpath -m -- "$@")
 
 # compile FILE OBJECTS [TREE] - what is in TREE counts first
 compile() {
-    "${CC:-gcc}" -std=c23 -D_GNU_SOURCE -O1 -w -I"${3:-.}" -I. -c "${3:-.}/$1" -o "$2/${1//\//_}.o"
+    "${CC:-gcc}" -std=c23 -fzero-init-padding-bits=unions -D_GNU_SOURCE -O1 -w -I"${3:-.}" -I. \
+        -c "${3:-.}/$1" -o "$2/${1//\//_}.o"
 }
 
 link() { # OBJECTS

@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 
 # old_version COMMIT TARGET... - sets `old` to FLY_OLD_BIN, or else builds the targets into build/old-COMMIT once.
-# It does not optimize, to shorten the build.
+# It does not optimize, to shorten the build. Releases up to 0.20.0 expect {0} to clear a whole union, as GCC 14 did.
 old_version() {
     local source=$root/build/old-$1
     old=${FLY_OLD_BIN:-$source/build/bin}
@@ -10,6 +10,7 @@ old_version() {
     step "building commit $1"
     mkdir -p "$source"
     { git -C "$root" archive "$1" | tar -x -C "$source" &&
-        cmake -S "$source" -B "$source/build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_C_FLAGS_RELEASE=-DNDEBUG &&
+        cmake -S "$source" -B "$source/build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
+            -DCMAKE_C_FLAGS_RELEASE="-DNDEBUG -fzero-init-padding-bits=unions" &&
         ninja -C "$source/build" "${@:2}"; } >"$out" 2>"$err" || fail "the build failed"
 }
