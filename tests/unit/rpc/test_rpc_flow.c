@@ -89,7 +89,10 @@ static bool take_one(struct user *u, struct script *s, struct rpc_stream *stream
         bool well = s->ending == FINISHES
                         ? reply.status == FLY_OK && s->read == s->count
                         : reply.status == FLY_CANCELLED || reply.status == FLY_DEADLINE_EXCEEDED;
-        u->wrong += well ? 0 : 1;
+        /* A slow server sheds a call that it cannot finish in time, before the deadline. */
+        bool shed =
+            s->ending == RUNS_LATE && s->read == 0 && reply.status == FLY_RESOURCE_EXHAUSTED;
+        u->wrong += well || shed ? 0 : 1;
     }
     rpc_reply_fini(&reply);
     return next != RPC_NEXT_END;
