@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "node/cluster_file/cluster_file.h"
+#include "node/cluster_file/row.h"
 #include "node/inventory/row_wait.h"
 #include "node/ledger/core/row_identity.h"
 #include "node/ledger/ledger_sync.h"
@@ -59,20 +60,13 @@ struct wait_search {
     struct row_wait found;
 };
 
-static int compare_with_row(const void *name, const void *row)
-{
-    return strcmp(name, ((const struct inventory_machine *)row)->name);
-}
-
 /* The ledger says only whether a row has devices. False: it has some, and this node lacks its file.
  */
 static bool read_devices(const struct cluster_file *file, const struct ledger_entry *e,
                          struct devices *out)
 {
     const struct inventory_machine *row =
-        (e->flags & LEDGER_OF_CLUSTER) != 0 && file->count > 0
-            ? bsearch(e->machine.name, file->rows, file->count, sizeof *row, compare_with_row)
-            : NULL;
+        (e->flags & LEDGER_OF_CLUSTER) != 0 ? file_row_named(file, e->machine.name) : NULL;
     struct fly_error error;
 
     if (row == NULL && (e->flags & LEDGER_NO_DEVICES) != 0) {

@@ -15,6 +15,7 @@
 #include "node/cluster_file/plan.h"
 #include "node/cluster_file/team_rows.h"
 #include "node/config/config.h"
+#include "node/server/absence.h"
 #include "node/server/front_timers.h"
 #include "node/server/version_gate.h"
 #include "proto/base/append.h"
@@ -192,6 +193,23 @@ static bool check_device_lists(const struct applying *x)
     return true;
 }
 
+/* False: refused here. A default must not replace the values of a machine that a silent peer has.
+ */
+static bool check_defaults(const struct applying *x)
+{
+    const uint32_t unheard = absence_unheard(x->replica->f);
+    struct refusal r;
+
+    if (x->inventory.default_count == 0 || unheard == 0) {
+        return true;
+    }
+    absence_refusal(x->replica->f, unheard, &r,
+                    "%s lacks regions or sizes, and its new rows may be existing machines",
+                    x->name);
+    refusal_turn_away(x->call, &r);
+    return false;
+}
+
 static void compare(struct applying *x, bool damaged)
 {
     struct file_replica *r = x->replica;
@@ -205,7 +223,8 @@ static void compare(struct applying *x, bool damaged)
         finish(x);
         return;
     }
-    if (!team_rows_check(r->f, x->call, &x->inventory) || !check_device_lists(x)) {
+    if (!team_rows_check(r->f, x->call, &x->inventory) || !check_device_lists(x) ||
+        !check_defaults(x)) {
         finish(x);
         return;
     }
@@ -260,8 +279,12 @@ static void await_confirmation(struct front *f, struct front_timer *timer)
     struct applying *x = FLY_CONTAINER(timer, struct applying, timer);
     const struct agreement *a = &x->replica->agreement;
     const enum file_standing standing = file_replica_standing(x->replica, x->confirmation);
+    /* A peer that has just started or joined reports its machines in a moment. */
+    const bool awaits_machines =
+        inventory_is_short(&x->inventory) && absence_unheard(f) != 0 && may_wait(x);
 
-    if (standing != FILE_UNCONFIRMED && !f->stopping && !rpc_call_cancelled(x->call) &&
+    if (standing != FILE_UNCONFIRMED && !awaits_machines && !f->stopping &&
+        !rpc_call_cancelled(x->call) &&
         (x->request->plan || (!a->wish.present && agreement_can_decide(a)))) {
         compare(x, standing == FILE_DAMAGED);
     } else if (may_wait(x)) {

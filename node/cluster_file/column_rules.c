@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cluster_file/row.h"
 #include "node/inventory/inventory_columns.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
@@ -37,11 +38,6 @@ static const struct inventory_machine *present_row(const struct file_change *cha
     return column_rules_row_of(&m, memory);
 }
 
-static int compare_with_name(const void *name, const void *row)
-{
-    return strcmp(name, ((const struct inventory_machine *)row)->name);
-}
-
 /* As present_row, but a row that gets the name of a guarded one counts too, whatever its address.
  */
 static const struct inventory_machine *guarded_row(const struct file_change *change,
@@ -49,13 +45,11 @@ static const struct inventory_machine *guarded_row(const struct file_change *cha
                                                    struct inventory_machine *memory)
 {
     const struct inventory_machine *now = present_row(change, index, memory);
-    const struct cluster_file *stored = change->stored;
 
-    if ((now != NULL && column_has_value(c, now)) || stored->count == 0) {
+    if ((now != NULL && column_has_value(c, now)) || change->stored->count == 0) {
         return now;
     }
-    return bsearch(change->next->machines[index].name, stored->rows, stored->count,
-                   sizeof stored->rows[0], compare_with_name);
+    return file_row_named(change->stored, change->next->machines[index].name);
 }
 
 static enum fly_status refuse_lack(const struct inventory *next, const struct machine_column *c,
@@ -64,7 +58,7 @@ static enum fly_status refuse_lack(const struct inventory *next, const struct ma
     return fly_error_set(
         error, FLY_INVALID_ARGUMENT,
         "%.100s: column '%s' is missing, but machine %s has a value in it: add the "
-        "column, with empty cells to erase the %s",
+        "column with the values of `flyrpc machines export`. Empty cells erase the %s",
         next->file, c->title, machine, c->contents);
 }
 

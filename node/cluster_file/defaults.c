@@ -1,9 +1,9 @@
 #include "node/cluster_file/defaults.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "node/cluster_file/row.h"
 #include "node/inventory/inventory_columns.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
@@ -15,11 +15,6 @@ struct address_search {
     struct catalog_machine *found;
     bool *is_found;
 };
-
-static int compare_with_name(const void *name, const void *row)
-{
-    return strcmp(name, ((const struct inventory_machine *)row)->name);
-}
 
 /* Ends the search if a second region has the address, which then identifies no machine. */
 static bool is_ambiguous(const void *user, uint32_t slice, const struct catalog_machine *m)
@@ -55,10 +50,7 @@ void file_defaults_keep_regions(const struct cluster_file *stored, const struct 
 {
     for (size_t i = 0; next->lacks_region && i < next->machine_count; i++) {
         struct inventory_machine *row = &next->machines[i];
-        const struct inventory_machine *old =
-            stored->count == 0 ? NULL
-                               : bsearch(row->name, stored->rows, stored->count,
-                                         sizeof stored->rows[0], compare_with_name);
+        const struct inventory_machine *old = file_row_named(stored, row->name);
         struct catalog_machine m;
 
         if (old != NULL || find_machine(catalog, row, NULL, &m)) {
@@ -68,8 +60,9 @@ void file_defaults_keep_regions(const struct cluster_file *stored, const struct 
     }
 }
 
-static void warn_of_defaults(struct inventory *next, size_t count)
+static void warn_of_defaults(struct inventory *next)
 {
+    const size_t count = next->default_count;
     char memory[FLY_TIME_TEXT_SIZE];
     char values[100] = "";
     size_t used = 0;
@@ -115,32 +108,62 @@ static void keep_row(const struct inventory *next, struct inventory_machine *row
     row->untold &= ~kept;
 }
 
+/* The peers decide between a name and an address by which machines are busy at that moment. */
+static enum fly_status refuse_two_machines(const struct inventory *next,
+                                           const struct inventory_machine *row,
+                                           struct fly_error *error)
+{
+    return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                         "%.100s:%u: the name %s and its address may mean two different machines: "
+                         "list all columns, as `flyrpc machines export` does",
+                         next->file, row->line, row->name);
+}
+
+/* For a machine without a stored row. Only its slice knows the numbers of its devices, and whether
+ * its former row has cordoned it. */
+static enum fly_status check_unstored(const struct inventory *next,
+                                      const struct inventory_machine *row,
+                                      const struct catalog_machine *m, struct fly_error *error)
+{
+    const uint32_t unknown =
+        kept_columns(next) & ((devices_given(&m->devices) ? COLUMN_BIT(COLUMN_DEVICES) : 0) |
+                              (m->cordoned ? COLUMN_BIT(COLUMN_STATUS) : 0));
+
+    if (unknown != 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "%.100s: column '%s' is missing, and the cluster's file does not have "
+                             "that value of machine %s: add the column",
+                             next->file, machine_columns[__builtin_ctz(unknown)].title, row->name);
+    }
+    return m->address[0] != '\0' && row->address[0] != '\0' && strcmp(m->address, row->address) != 0
+               ? refuse_two_machines(next, row, error)
+               : FLY_OK;
+}
+
 enum fly_status file_defaults_keep_values(const struct file_change *change, struct fly_error *error)
 {
     struct inventory *next = change->next;
-    size_t new_count = 0;
 
-    if (!next->lacks_region && !next->lacks_cores && !next->lacks_memory) {
+    if (!inventory_is_short(next)) {
         return FLY_OK;
     }
     for (size_t i = 0; i < next->machine_count; i++) {
         struct inventory_machine *row = &next->machines[i];
         const struct inventory_machine *old = change->before[i];
+        const struct inventory_machine *namesake = file_row_named(change->stored, row->name);
         struct inventory_machine memory;
         struct catalog_machine m;
         char both[FLY_MACHINE_LABELS_SIZE];
 
+        if (namesake != NULL && namesake != old) {
+            return refuse_two_machines(next, row, error);
+        }
         if (old == NULL && !find_machine(change->catalog, row, row->region, &m)) {
-            new_count++;
+            next->default_count++;
             continue;
         }
-        /* Only the machine's slice knows which numbers its row leaves out. */
-        if (old == NULL && devices_given(&m.devices) &&
-            (kept_columns(next) & COLUMN_BIT(COLUMN_DEVICES)) != 0) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "%.100s: column 'devices' is missing, and the cluster's file does "
-                                 "not have the devices of machine %s yet: add the column",
-                                 next->file, row->name);
+        if (old == NULL && check_unstored(next, row, &m, error) != FLY_OK) {
+            return error->status;
         }
         keep_row(next, row, old != NULL ? old : column_rules_row_of(&m, &memory));
         if (!labels_with_teams(row->teams, row->labels, both)) {
@@ -151,8 +174,8 @@ enum fly_status file_defaults_keep_values(const struct file_change *change, stru
         }
     }
     /* Beside cleaned or guarded machines, the file must say whether a new one is so too. */
-    if (new_count > 0) {
-        warn_of_defaults(next, new_count);
+    if (next->default_count > 0) {
+        warn_of_defaults(next);
     } else {
         next->columns |= kept_columns(next);
     }

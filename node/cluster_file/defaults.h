@@ -12,7 +12,8 @@
 /* Comes before the rows are paired, because an address identifies a machine only in its region. */
 void file_defaults_keep_regions(const struct cluster_file *stored, const struct catalog *catalog,
                                 struct inventory *next);
-/* Also adds a warning that says what the new machines get. */
+/* Also counts the new machines, and adds a warning that says what they get. Refuses the file if it
+ * cannot tell which values a row's machine has. */
 enum fly_status file_defaults_keep_values(const struct file_change *change,
                                           struct fly_error *error);
 

@@ -28,11 +28,6 @@ static int compare_places(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->region, y->region);
 }
 
-static int compare_with_name(const void *name, const void *row)
-{
-    return strcmp(name, ((row_pointer)row)->name);
-}
-
 static void pair(struct pairing *p, size_t index, row_pointer old)
 {
     if (old != NULL && p->before[index] == NULL && !p->kept[old - p->stored->rows]) {
@@ -63,10 +58,8 @@ static struct pairing pair_rows(const struct cluster_file *stored, const struct 
             (const void *)&row, (const void *)places, count, sizeof(row_pointer), compare_places);
         pair(&p, i, found != NULL ? *found : NULL);
     }
-    for (size_t i = 0; i < next->machine_count && stored->count > 0; i++) {
-        pair(&p, i,
-             bsearch(next->machines[i].name, stored->rows, stored->count, sizeof stored->rows[0],
-                     compare_with_name));
+    for (size_t i = 0; i < next->machine_count; i++) {
+        pair(&p, i, file_row_named(stored, next->machines[i].name));
     }
     return p;
 }

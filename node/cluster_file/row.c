@@ -1,8 +1,21 @@
 #include "node/cluster_file/row.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/inventory/inventory_columns.h"
+
+static int compare_with_name(const void *name, const void *row)
+{
+    return strcmp(name, ((const struct inventory_machine *)row)->name);
+}
+
+const struct inventory_machine *file_row_named(const struct cluster_file *file, const char *name)
+{
+    return file->count > 0
+               ? bsearch(name, file->rows, file->count, sizeof file->rows[0], compare_with_name)
+               : NULL;
+}
 
 bool file_rows_differ(const struct inventory_machine *a, const struct inventory_machine *b)
 {

@@ -3,9 +3,12 @@
 #define FLY_NODE_CLUSTER_FILE_ROW_H
 
 #include "fly/v1/machines_file.pb-c.h"
+#include "node/cluster_file/cluster_file.h"
 #include "node/inventory/inventory.h"
 #include "node/server/pool.h"
 
+/* NULL: the file has no such row. */
+const struct inventory_machine *file_row_named(const struct cluster_file *file, const char *name);
 /* In anything but their names. */
 bool file_rows_differ(const struct inventory_machine *a, const struct inventory_machine *b);
 /* The message is in the pool, and borrows the row's texts. */

@@ -136,7 +136,13 @@ struct inventory {
     bool lacks_region;
     bool lacks_cores;
     bool lacks_memory;
+    size_t default_count; /* rows that keep a default, because their machines are new */
 };
+
+static inline bool inventory_is_short(const struct inventory *inventory)
+{
+    return inventory->lacks_region || inventory->lacks_cores || inventory->lacks_memory;
+}
 
 /* Frees what it holds and makes it empty. */
 void inventory_fini(struct inventory *inventory);

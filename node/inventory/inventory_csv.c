@@ -198,6 +198,7 @@ static enum fly_status take_header_column(struct parse *parse, const char *name,
     }
     for (const struct csv_hint *hint = table->hints; hint != NULL && hint->title != NULL; hint++) {
         if (fly_text_same_name(name, hint->title)) {
+            table->hinted |= UINT64_C(1) << (hint - table->hints);
             csv_warn(table,
                      hint->yields ? "column '%s' is ignored: '%s' takes precedence"
                                   : "column '%s' is unknown and is ignored; did you mean '%s'?",

@@ -73,6 +73,7 @@ struct csv_table {
     const struct csv_hint *hints;  /* may be NULL */
     const char *vital;             /* a title whose misspelling must be noticed; may be NULL */
     char misspelt[CSV_TITLE_SIZE]; /* an unknown title that is nearly that one */
+    uint64_t hinted;               /* a bit for each of the hints that a title has matched */
     uint32_t line;                 /* of the row in hand */
     char separator;                /* of the file's fields */
     bool secretive;                /* the file has credential columns: no value is ever quoted */

@@ -354,6 +354,18 @@ static bool has_own_region(const struct rows *rows, const struct csv_table *tabl
             strncmp(table->fields[REGION].column, "region", strlen("region")) == 0);
 }
 
+/* An ignored title that probably means this column; NULL: there is none. */
+static const char *title_meant_as(const struct csv_table *table, const char *column)
+{
+    static_assert(FLY_ARRAY_COUNT(hints) <= 64);
+    for (size_t i = 0; hints[i].title != NULL; i++) {
+        if ((table->hinted >> i & 1) != 0 && strcmp(hints[i].column, column) == 0) {
+            return hints[i].title;
+        }
+    }
+    return NULL;
+}
+
 static enum fly_status take_header(void *user, struct csv_table *table)
 {
     struct inventory *inventory = ((struct rows *)user)->inventory;
@@ -380,6 +392,11 @@ static enum fly_status take_header(void *user, struct csv_table *table)
     }
     if (!has_names && !csv_has(table, ADDRESS)) {
         return csv_refuse_row(table, "column 'name' is missing");
+    }
+    if (inventory_is_short(inventory) && !csv_has(table, ADDRESS) &&
+        title_meant_as(table, "address") != NULL) {
+        return csv_refuse_row(table, "column 'address' is missing: use that title instead of '%s'",
+                              title_meant_as(table, "address"));
     }
     if (table->misspelt[0] != '\0' && !csv_has(table, TEAMS)) {
         return csv_refuse_row(table,

@@ -64,4 +64,42 @@ apply 64 --yes name,address,clean trainer,10.0.1.9,10m board,10.0.2.1, pi,10.0.2
 expect_text "$err" "column 'teams' is missing"
 apply 0 --json name,address,clean,teams trainer,10.0.1.9,10m,ml board,10.0.2.1,, pi,10.0.2.2,5m,
 expect_json '[.added, .changed, .removed] == [1, 0, 0]'
+
+step "it is refused where a name and an address mean different rows, or the addresses have another title"
+apply 0 --yes name,region,address,cores,memory_gb,clean,teams gpu,LAN,10.0.1.1,32,256,, pi,LAN,10.0.2.1,4,8,,
+apply 64 --yes name,address gpu,10.0.2.1 pi,10.0.1.1
+expect_text "$err" "may mean two different machines"
+apply 64 --yes name,address gpu,10.0.1.1 pi,10.0.2.9 fresh,10.0.2.1
+expect_text "$err" ":3: the name pi and its address"
+apply 64 --yes 'Name;IP address' 'gpu;10.0.1.1' 'pi;10.0.2.1'
+expect_text "$err" "column 'address' is missing"
 stop_node p1
+
+step "it does not open a machine that a peer's own file has closed, or give it the address of another"
+printf '%s\n' name,region,address,cores,memory_gb,status big,FRA,10.0.5.1,64,512,up bad,FRA,10.0.5.2,8,16,down >"$tmp/own.csv"
+cluster_init a
+start_member a
+cluster_join b
+start_member b
+cluster_join c
+start_member c --machines "$tmp/own.csv"
+use_edges regions,launch,read,destroy,admin a
+settles 2 bad
+apply 64 --yes name,address big,10.0.5.1 bad,10.0.5.2
+expect_text "$err" "column 'status' is missing"
+apply 64 --yes name,address,status big,10.0.5.2,up bad,10.0.5.1,down
+expect_text "$err" "may mean two different machines"
+apply 0 --json name,address pi,10.0.6.1
+
+step "a row gets no defaults while a silent peer may have its machine"
+stop_node c
+for name in a b; do stop_node "$name" && start_member "$name"; done
+apply 75 --detach name,address pi,10.0.6.1 big,10.0.5.1
+expect_text "$err" "may be existing machines: c is unreachable"
+apply 0 --detach name,address pi,10.0.6.9
+start_member c --machines "$tmp/own.csv"
+wait_for 60 "the peer's machines" machines_are 'any(.name == "big")'
+apply 0 --detach name,address pi,10.0.6.9 big,10.0.5.1
+expect_exit 0 flyrpc machines export
+expect_text "$out" big,FRA,10.0.5.1,64,
+for name in a b c; do stop_node "$name"; done
