@@ -53,15 +53,31 @@ static void delete_old(void)
     (void)closedir(all);
 }
 
-void name_mark_set(const struct command *command, const char *name)
+static bool write_mark(const char *path)
 {
     struct fly_error ignored = {0};
+
+    return context_is_own(path) && context_write_file(path, "", false, &ignored) == FLY_OK;
+}
+
+void name_mark_set(const struct command *command, const char *name)
+{
     char path[SETTINGS_PATH_SIZE];
 
-    if (path_of(command, name, path) && context_is_own(path)) {
+    if (path_of(command, name, path) && write_mark(path)) {
         delete_old();
-        (void)context_write_file(path, "", false, &ignored);
     }
+}
+
+bool name_marks_are_kept(void)
+{
+    char path[SETTINGS_PATH_SIZE];
+
+    if (!context_path(MARKS "/trial", path) || !write_mark(path)) {
+        return false;
+    }
+    (void)unlink(path);
+    return true;
 }
 
 void name_mark_clear(const struct command *command, const char *name)

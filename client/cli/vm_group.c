@@ -131,9 +131,12 @@ static const char *find_doubt(struct command *command, struct vm_group_rivals ri
     if (vm_group_may_have_ended(command, bookings)) {
         return "may mean a reservation that has already ended, as well as a booking";
     }
-    return name_mark_is_since(command, bookings->vms[0]->name, first_made_ms(bookings))
-               ? "may mean a reservation that you did not get, as well as a booking"
-               : NULL;
+    if (name_mark_is_since(command, bookings->vms[0]->name, first_made_ms(bookings))) {
+        return "may mean a reservation that you did not get, as well as a booking";
+    }
+    return name_marks_are_kept() ? NULL
+                                 : "may mean a refused reservation, of which flyrpc has no record "
+                                   "without a writable ~/.config, as well as a booking";
 }
 
 bool vm_group_take(struct command *command, const char *name, enum vm_group_use use,

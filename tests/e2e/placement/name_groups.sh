@@ -95,6 +95,9 @@ expect_exit 1 as ana destroy soak --yes
 booked_are "a3 nightly soak"
 expect_exit 0 as ana destroy nightly soak --booked
 book ana a1 nightly 10
+XDG_CONFIG_HOME=/dev/null/config expect_exit 2 as ana reserve b2 --name nightly --ttl 1h
+XDG_CONFIG_HOME=/dev/null/config expect_exit 1 as ana destroy nightly --yes
+expect_text "$err" "without a writable ~/.config"
 expect_exit 0 as ana destroy nightly
 expect_exit 0 as ben destroy busy
 
