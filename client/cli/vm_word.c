@@ -278,7 +278,8 @@ static void explain_not_found(struct command *command, struct search *search)
 
     (void)snprintf(failure->message, sizeof failure->message, "no VM has the name '%.63s'",
                    search->name);
-    (void)snprintf(failure->hint, sizeof failure->hint, "run 'flyrpc list' to see the VMs");
+    (void)snprintf(failure->hint, sizeof failure->hint,
+                   "run 'flyrpc list' to see the VMs, or add --booked for the bookings");
     if (is_machine) {
         (void)snprintf(failure->message, sizeof failure->message,
                        "you have no reservation on the machine %.63s", search->name);
@@ -288,7 +289,7 @@ static void explain_not_found(struct command *command, struct search *search)
     if (!search->only_app && search->caller[0] != '\0' &&
         booked_word_find(command, search->name, search->caller, booking)) {
         (void)snprintf(failure->hint, sizeof failure->hint,
-                       "your booking has not started, so name it by its id, %s", booking);
+                       "your booking has not started; until then, name it by its id, %s", booking);
     } else if (has_ended) {
         (void)snprintf(failure->hint, sizeof failure->hint,
                        "your VM of that name, %s, has already ended", search->ended);

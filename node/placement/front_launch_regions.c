@@ -201,7 +201,9 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
         if (row_status_explain_waiting(f, (struct row_query){.region = NULL}, &waits)) {
             refusal_send(call, &waits);
         } else {
-            refuse(call, "no region has machines");
+            front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                         "an admin lists machines with `flyrpc machines apply FILE`",
+                         "no region has machines");
         }
         return false;
     }

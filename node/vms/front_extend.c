@@ -280,9 +280,10 @@ static void refuse_booked(const struct front *f, struct rpc_call *call,
 
     machine_booking_of(&a->vm, &booking);
     if (a->vm.id == a->vm_id) {
-        front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_BOOKED, false,
-                     "book the further time too, or destroy the booking and make a new one",
-                     "the booking %s has not started, so it cannot be extended", booking.id);
+        front_refuse(
+            call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_BOOKED, false,
+            "reschedule it instead, which keeps the present time if the new one is refused",
+            "the booking %s has not started, so it cannot be extended", booking.id);
         return;
     }
     if (a->left_ms >= 1000) {

@@ -126,7 +126,8 @@ static void refuse_vm(struct front *f, const struct query *q)
         absence_refusal(f, q->unreachable[0], &r, "cannot look up VM '%s'", q->text);
     } else {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
-                    "list VMs with `flyrpc list`", "no VM id starts with '%s'", q->text);
+                    "list VMs with `flyrpc list`, and bookings with `flyrpc list --booked`",
+                    "no VM id starts with '%s'", q->text);
         if (q->what.prefix_digits == VMID_DIGITS) {
             replacement_refuse(f, q->call, &r, q->what.prefix, NULL);
             return;

@@ -206,7 +206,9 @@ int command_machines_add(int argc, char **argv)
         .doc = "Checks a machine, installs Flylight on it over ssh, and makes it a host.\v"
                "The first machine founds a cluster, and signs you in as its admin. Later machines "
                "join the cluster that you are signed in to. USER must be root or have sudo. You "
-               "can repeat the command after an interruption.",
+               "can repeat the command after an interruption.\n\n"
+               "A machine that people only reserve, such as a board, needs no node. List it in a "
+               "sheet for 'flyrpc machines apply' instead.",
         .example = "ada@10.0.0.1",
         .usual = " release identity plan name advertise new ",
         .words_min = 1,
@@ -231,7 +233,10 @@ int command_machines_add(int argc, char **argv)
             &command, &error,
             add->has_changed ? "fix the cause and repeat the command, which continues"
             : add->target.findings.problems > 0 ? "to go on despite a check, add --skip-check NAME"
-                                                : "",
+            : strchr(command.words[0], '@') == NULL
+                ? "this installs a node; to share a board, list it in a sheet for 'flyrpc machines "
+                  "apply FILE'"
+                : "",
             "checks", findings_of(add));
     } else {
         put_addition(&command, add);

@@ -136,7 +136,7 @@ static void report_deleted(struct doctor *d, const Fly__V1__RowProblem *problem)
         : found.count > 0 ? ". "
                           : "");
     report_rows(d, FINDING_ROWS_DELETED, problem,
-                "these machines are still in use, but their rows were deleted", what);
+                "these machines are still in use, but their rows were deleted or moved", what);
     holdings_fini(&found);
 }
 

@@ -22,8 +22,9 @@ const char *waiting_row_text(const Fly__V1__WaitingRow *row, char out[static WAI
                         " is ignored, because a host has that name. Rename the row, or delete it");
     } else if (row->wait == FLY__V1__ROW_WAIT__ROW_WAIT_NAME_TAKEN) {
         fly_text_append(out, max, &used,
-                        " has no machine: another address or region has the machine %.63s, which "
-                        "keeps that name until it has no VMs. End those VMs, or rename the row",
+                        " has no machine yet: %.63s keeps its present address and region until its "
+                        "reservations, bookings and other VMs have ended. If the row means another "
+                        "machine, rename it",
                         row->machine);
     } else if (row->wait == FLY__V1__ROW_WAIT__ROW_WAIT_ADDRESS_TAKEN) {
         fly_text_append(out, max, &used,

@@ -14,6 +14,8 @@ refused() {
 cluster_init p1
 start_member p1
 use_edges regions,launch,read,destroy,exec,watch,admin p1
+refused 64 "flyrpc machines apply FILE" reserve pi-01
+refused 1 "flyrpc machines apply FILE" machines add pi-01
 printf '%s\n' name,region,cores,memory_gb,address,clean pi-01,FRA,4,8,10.0.2.1,10m pi-02,FRA,4,8,10.0.2.2, >"$file"
 expect_exit 0 flyrpc machines apply "$file"
 settles 2
