@@ -119,9 +119,9 @@ static void fail(const struct front *f, const char *text)
     c->call = NULL;
 }
 
-static bool is_held(const struct front *f, uint32_t slice, const char *machine)
+static bool is_covered(const struct front *f, uint32_t slice, const char *machine)
 {
-    return cordons_hold(front_ledger(f), slice, ledger_locate(front_ledger(f), slice, machine));
+    return cordons_cover(front_ledger(f), slice, ledger_locate(front_ledger(f), slice, machine));
 }
 
 static bool is_bidding(const struct front *f, uint32_t slice)
@@ -137,7 +137,7 @@ static bool is_contested(const struct front *f, uint32_t slice, const char *mach
 {
     return (ledger_flags(front_ledger(f), slice, machine) & LEDGER_BID) != 0 ||
            (cordoned && (row_status_has_rival(f, slice, machine) ||
-                         (is_bidding(f, slice) && !is_held(f, slice, machine))));
+                         (is_bidding(f, slice) && !is_covered(f, slice, machine))));
 }
 
 /* An admin who names a machine overrules the status in its peer's own file. */
@@ -213,7 +213,7 @@ static void open_machine(const struct front *f, const struct slice_machine *m, c
     if (!whole_peer && (closed || c->is_retired)) {
         (void)fly_copy_string(c->closed.text, FLY_NAME_SIZE, m->name);
     }
-    if (m->cordoned && !waits && !is_held(f, c->slice, m->name)) {
+    if (m->cordoned && !waits && !is_covered(f, c->slice, m->name)) {
         note_change(c, m);
     } else if (m->cordoned && whole_peer && c->kept_count++ < AT_ONCE_MAX) {
         (void)fly_copy_string(c->kept[c->kept_count - 1].text, FLY_NAME_SIZE, m->name);

@@ -266,7 +266,7 @@ static void fill_cordon(const struct front *f, const struct page *page, uint32_t
     const uint32_t slice = page->slices[index];
     const struct cordon_note note = note_of(page, slice, m);
 
-    out->own_cordon = m->cordoned && cordons_hold_own(page->ledger, slice, m->name);
+    out->own_cordon = m->cordoned && cordons_cover_own(page->ledger, slice, m->name);
     out->closed_by_restore = m->cordoned && cordons_await_opening(page->ledger, slice, m->name);
     if (m->cordoned) {
         out->cordon_keeper = front_cordon_keeper(f, slice, m->name);

@@ -30,7 +30,7 @@ bool row_status_explain_waiting(const struct front *f, struct row_query query, s
 const struct catalog_region *row_status_region(struct front *f, struct rpc_call *call,
                                                const char *code);
 /* A busy machine also answers to the new name of its row. Returns the machine's name, which is
- * borrowed for this turn, or else `name`. */
+ * borrowed for this tick, or else `name`. */
 const char *row_status_machine_name(const struct front *f, const char *name);
 /* Whether another slice has this machine too, under any name. */
 bool row_status_has_rival(const struct front *f, uint32_t slice, const char *machine);

@@ -15,7 +15,7 @@ struct front;
 
 struct cluster_file {
     uint64_t version;                     /* 0: this peer has no copy */
-    const struct inventory_machine *rows; /* sorted by name, and borrowed for this turn */
+    const struct inventory_machine *rows; /* sorted by name, and borrowed for this tick */
     size_t count;
     struct row_authors authors; /* likewise */
     /* Enough peers have confirmed that no later version exists. Version 0 then means that nobody
@@ -24,7 +24,7 @@ struct cluster_file {
     uint64_t changes; /* grows whenever a member above changes */
 };
 
-/* This is cheap enough for every turn. */
+/* This is cheap enough for every tick. */
 struct cluster_file cluster_file_get(const struct front *f);
 /* Clears `current` until the peers have confirmed the copy again, which takes one round trip. */
 void cluster_file_confirm(struct front *f);

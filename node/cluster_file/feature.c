@@ -181,7 +181,7 @@ static void tick(struct front *f, struct owner_now now)
 
     if (s->replica != NULL && !f->stopping) {
         file_uploads_expire(&s->uploads, now.boot_ms);
-        file_replica_turn(s->replica, now.boot_ms);
+        file_replica_tick(s->replica, now.boot_ms);
     }
 }
 

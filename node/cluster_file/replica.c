@@ -114,7 +114,7 @@ static void step(struct file_replica *r, int64_t now_ms)
     }
 }
 
-void file_replica_turn(struct file_replica *r, int64_t now_ms)
+void file_replica_tick(struct file_replica *r, int64_t now_ms)
 {
     struct agreement *a = &r->agreement;
 

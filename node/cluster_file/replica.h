@@ -46,7 +46,7 @@ struct file_replica {
     bool changed;     /* something has happened that the next step must see */
     uint64_t polls;   /* counts the polls of all peers */
     int64_t look_ms;  /* of the next look at the members */
-    int64_t due_ms;   /* of the next turn that has work */
+    int64_t due_ms;   /* of the next tick that has work */
     struct cluster_file shown;
     uint64_t confirmation; /* on which shown.current rests */
     struct {               /* export.c: the columns that the rows of this version need */
@@ -57,7 +57,7 @@ struct file_replica {
 
 struct file_replica *file_replica_create(struct front *f);
 void file_replica_destroy(struct file_replica *r);
-void file_replica_turn(struct file_replica *r, int64_t now_ms);
+void file_replica_tick(struct file_replica *r, int64_t now_ms);
 /* Polls every peer again, and returns a number for file_replica_standing. */
 uint64_t file_replica_confirm(struct file_replica *r);
 enum file_standing file_replica_standing(struct file_replica *r, uint64_t confirmation);

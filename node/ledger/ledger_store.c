@@ -74,7 +74,7 @@ static uint64_t awaited_version(const struct ledger *l)
 
 static bool is_cordoned(const struct ledger_store *s, const char *name)
 {
-    return cordons_hold(s->ledger, s->slice, ledger_locate(s->ledger, s->slice, name));
+    return cordons_cover(s->ledger, s->slice, ledger_locate(s->ledger, s->slice, name));
 }
 
 /* A leader ends such a fact again if an old copy brings it back. Nobody would end a cordon again.

@@ -32,7 +32,7 @@ struct acting *acting_create(struct front *f, struct occupancy *occupancy, int64
 /* NULL is fine. */
 void acting_destroy(struct acting *a);
 
-/* `edge` holds the user's call. False: `in->call` has been refused. */
+/* `edge` has parked the user's call. False: `in->call` has been refused. */
 bool acting_wait(struct acting *a, const struct front_request *in, const struct node_id *edge,
                  struct acting_answer *out);
 /* Judges a launch that an edge is about to make. The request is a look, whose `wait_ms` says since
@@ -45,7 +45,7 @@ void acting_find_awaited(struct acting *a, const Fly__V1__AwaitedRequest *q, int
 void acting_leave(struct acting *a, const struct front_request *in);
 void acting_list(struct acting *a, const struct front_request *in);
 
-/* `wake_here` gets the places whose calls this node holds itself. */
+/* `wake_here` gets the places whose calls this node has parked itself. */
 void acting_tick(struct acting *a, struct owner_now now,
                  void (*wake_here)(struct front *f, uint64_t place));
 int64_t acting_deadline(const struct acting *a);

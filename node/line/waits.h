@@ -1,7 +1,7 @@
 /*
- * waits - Line.Wait at the edge, which holds the user's call until its turn comes or its time ends.
+ * waits - Line.Wait at the edge, which parks the user's call until its turn comes or its time ends.
  *
- * A link between two nodes carries only a few hundred calls at a time, so the acting node holds
+ * A link between two nodes carries only a few hundred calls at a time, so the acting node parks
  * none. The edge asks it when the call arrives, and again when it wakes the place or the line
  * moves.
  */

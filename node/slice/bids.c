@@ -148,7 +148,7 @@ static void soil_if_restored(const struct reconcile *r, uint32_t slot, struct ow
 }
 
 /* Only the event of a cordon tells the owners of bookings, so a deletion repeats an earlier one. */
-static void note_closure(struct reconcile *r, uint32_t slot, bool is_held, struct owner_now now)
+static void note_closure(struct reconcile *r, uint32_t slot, bool is_covered, struct owner_now now)
 {
     const struct slice_machine *m = slice_machine_at(reconcile_state(r), slot);
     const enum reconcile_mark mark = r->marks[slot];
@@ -158,7 +158,7 @@ static void note_closure(struct reconcile *r, uint32_t slot, bool is_held, struc
     }
     credit_note_closure(r, slot,
                         mark == RECONCILE_DELETED ? CLOSURE_DELETION
-                        : is_held                 ? CLOSURE_LEDGER
+                        : is_covered              ? CLOSURE_LEDGER
                         : reconcile_closes(mark)  ? CLOSURE_ROW
                                                   : CLOSURE_UNKNOWN);
 }
@@ -177,9 +177,9 @@ static void review_slot(struct bids_pass *pass, struct reconcile *r, uint32_t sl
     const bool was_open = (flags & LEDGER_WAS_OPEN) != 0;
     /* The round has cordoned such a machine, so it is open only if an admin has opened it. */
     const bool may_stay_open = mark == RECONCILE_UNAVAILABLE && (flags & LEDGER_UNAVAILABLE) != 0;
-    const bool is_held = cordons_hold(r->terms.ledger, r->slice, identity);
+    const bool is_covered = cordons_cover(r->terms.ledger, r->slice, identity);
     const bool must_close =
-        (reconcile_closes(mark) && !may_stay_open) || r->terms.retired || is_held;
+        (reconcile_closes(mark) && !may_stay_open) || r->terms.retired || is_covered;
     const bool retires = r->terms.retired && pass->view.heard;
     /* Its next slice would open a machine that is down. */
     const bool moves = !there->down && leaves(pass, reconcile_row(r, slot));
@@ -201,14 +201,15 @@ static void review_slot(struct bids_pass *pass, struct reconcile *r, uint32_t sl
 
     pass->has_fenced |= was_open;
     if (must_close || !there->cordoned) {
-        note_closure(r, slot, is_held, now);
+        note_closure(r, slot, is_covered, now);
     }
     review_delays(pass, r, slot);
     const struct inventory_machine *row = reconcile_row(r, slot);
     if (m.dropped || (row != NULL && strcmp(row->name, there->name) != 0)) {
         drop_missed_bookings(r, slot, now);
     }
-    if (action == DUPLICATE_KEEP && is_held && (pass->view.fresh || r->terms.alone) && !m.dropped) {
+    if (action == DUPLICATE_KEEP && is_covered && (pass->view.fresh || r->terms.alone) &&
+        !m.dropped) {
         soil_if_restored(r, slot, now);
     }
     if (action == DUPLICATE_OPEN && has_logged_twin(pass, r, slot)) {
@@ -364,7 +365,7 @@ bool bids_mark(struct ledger *l, uint32_t slice, const struct slice_machine *m, 
         return false;
     }
     if (bidding && e != NULL && (e->flags & (LEDGER_CLOSED | LEDGER_BID)) == 0 &&
-        !cordons_hold(l, slice, e->machine)) {
+        !cordons_cover(l, slice, e->machine)) {
         struct ledger_entry marked = *e;
         marked.flags |= LEDGER_BID;
         marked.stamp++;

@@ -77,7 +77,7 @@ static const char *cordon_author(const struct reconcile *r, uint32_t slot, const
         call->note = "its row was deleted, renamed or moved";
         return or_cluster(of_row);
     }
-    if (cordons_hold(l, r->slice, ledger_locate(l, r->slice, call->name))) {
+    if (cordons_cover(l, r->slice, ledger_locate(l, r->slice, call->name))) {
         const struct cordon_note note = cordons_note(l, r->slice, call->name);
         call->note = note.reason;
         return or_cluster(note.author);

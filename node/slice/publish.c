@@ -115,7 +115,7 @@ static void adopt_cordons(struct ledger *l, const struct reconcile *r, int64_t w
         const struct slice_machine *m = slice_machine_at(s, slot);
         if (m->cordoned && (r->marks[slot] == RECONCILE_OPEN || r->marks[slot] == RECONCILE_KEPT) &&
             m->name[0] != '\0' && ledger_find(l, LEDGER_MACHINE, r->slice, m->name) == NULL &&
-            !cordons_hold(l, r->slice, assign_locate(l, s, slot))) {
+            !cordons_cover(l, r->slice, assign_locate(l, s, slot))) {
             cordons_inherit(l, r->slice, m->name, r->terms.alone ? wall_ms : EARLIEST_MS);
         }
     }
@@ -141,7 +141,7 @@ static void publish_row(struct ledger *l, const struct reconcile *r, size_t plac
             return;
         }
         e.flags |= status_flag(row) | (row->source == INVENTORY_OWN ? LEDGER_NEW_ADDRESS : 0);
-        e.flags |= cordons_hold(l, r->slice, e.machine) ? LEDGER_BID : 0;
+        e.flags |= cordons_cover(l, r->slice, e.machine) ? LEDGER_BID : 0;
         ledger_put(l, e, wall_ms);
     } else if (place + 1 == r->inventory->host || row->unsized ||
                (namesake != SLICE_NONE && reconcile_row(r, namesake) == row)) {

@@ -372,8 +372,8 @@ static void add_without_bid(struct reconcile *r, struct owner_now now, size_t pl
     const bool is_host = place + 1 == r->inventory->host;
 
     if (is_host || (r->terms.alone && reconcile_lacks(r, place))) {
-        const bool cordoned = m->cordoned || (!is_host && cordons_hold(r->terms.ledger, r->slice,
-                                                                       assign_identity(m)));
+        const bool cordoned = m->cordoned || (!is_host && cordons_cover(r->terms.ledger, r->slice,
+                                                                        assign_identity(m)));
         change(r, now, cordoned ? OWNER_MACHINE_ADD_CORDONED : OWNER_MACHINE_ADD, COOKIE_LISTED,
                place, m);
     }
@@ -398,7 +398,7 @@ static bool must_bid_for_address(const struct reconcile *r, const struct invento
 
     return is_new && m->address[0] != '\0' && strcmp(m->name, r->host_name) != 0 &&
            ((m->source == INVENTORY_CLUSTER && !r->terms.alone) ||
-            cordons_hold(r->terms.ledger, r->slice, assign_identity(m)));
+            cordons_cover(r->terms.ledger, r->slice, assign_identity(m)));
 }
 
 static void compare_machine(struct reconcile *r, struct owner_now now, size_t place)

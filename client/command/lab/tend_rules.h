@@ -45,7 +45,7 @@ struct tend_slots {
     struct tend_slot {
         char machine[FLY_NAME_SIZE];
         int process;           /* 0: none runs */
-        int64_t rest_until_ms; /* the machine leaves its turn to others until then */
+        int64_t rest_until_ms; /* other machines go first until then */
         bool is_retry;
         bool yields; /* its cleaning has to stop, for another machine's first one */
     } all[TEND_SLOTS];

@@ -96,7 +96,7 @@ const struct ledger_entry *cordons_fence(const struct ledger *l, uint32_t slice,
     return d.latest;
 }
 
-bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine)
+bool cordons_cover(const struct ledger *l, uint32_t slice, struct ledger_machine machine)
 {
     return in_force(decisions_about(l, LEDGER_CORDON, slice, machine)) != NULL ||
            in_force(decisions_about(l, LEDGER_PEER_CORDON, slice, machine)) != NULL ||
@@ -110,7 +110,7 @@ bool cordons_await_opening(const struct ledger *l, uint32_t slice, const char *n
     return fence != NULL && cordons_is_of_restore(fence);
 }
 
-bool cordons_hold_own(const struct ledger *l, uint32_t slice, const char *name)
+bool cordons_cover_own(const struct ledger *l, uint32_t slice, const char *name)
 {
     return in_force(decisions_about(l, LEDGER_CORDON, slice, ledger_locate(l, slice, name))) !=
            NULL;

@@ -31,13 +31,13 @@ void cordons_end_restored(struct ledger *l, const char *name, int64_t wall_ms);
 /* Whether a restore has closed the machine. */
 bool cordons_await_opening(const struct ledger *l, uint32_t slice, const char *name);
 /* Whether the machine has a cordon apart from its peer's and from any fence. */
-bool cordons_hold_own(const struct ledger *l, uint32_t slice, const char *name);
+bool cordons_cover_own(const struct ledger *l, uint32_t slice, const char *name);
 
 /* A fence (fences.h) that closes the machine; NULL: there is none. */
 const struct ledger_entry *cordons_fence(const struct ledger *l, uint32_t slice,
                                          struct ledger_machine machine);
-/* Whether a cordon or a fence does. */
-bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine);
+/* Whether a cordon or a fence closes it. */
+bool cordons_cover(const struct ledger *l, uint32_t slice, struct ledger_machine machine);
 /* The note of the machine's own cordon, or else that of its peer's or its fence. The texts are
  * borrowed until the ledger changes. */
 struct cordon_note cordons_note(const struct ledger *l, uint32_t slice, const char *name);

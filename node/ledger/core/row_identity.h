@@ -17,7 +17,7 @@
 
 #include "node/ledger/core/ledger.h"
 
-/* A higher value is the stronger claim to be the row's machine. */
+/* A higher value is stronger evidence of being the row's machine. */
 enum row_relation {
     ROW_UNRELATED,
     ROW_NAMESAKE, /* the machine has the row's name, but another region or address */

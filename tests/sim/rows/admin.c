@@ -246,7 +246,7 @@ void admin_uncordon(uint32_t slice, uint32_t slot)
     }
     struct ledger *ledger = l->peer->m.exchange.ledger;
     const struct ledger_machine machine = ledger_locate(ledger, slice + 1, name);
-    if (cordons_hold(ledger, slice + 1, machine) &&
+    if (cordons_cover(ledger, slice + 1, machine) &&
         (ledger_flags(ledger, slice + 1, name) & LEDGER_BID) == 0) {
         trace("uncordon of %s %s in slice %u", name, machine.address, slice + 1);
         release_promises(name, machine.address[0] != '\0'

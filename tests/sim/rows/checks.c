@@ -225,7 +225,7 @@ static const char *check_ledgers(const struct peer *p, const struct peer *other)
     for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
         const struct ledger *theirs = other->m.exchange.ledger;
         if (e->kind == LEDGER_CORDON &&
-            cordons_hold(l, e->slice, e->machine) != cordons_hold(theirs, e->slice, e->machine)) {
+            cordons_cover(l, e->slice, e->machine) != cordons_cover(theirs, e->slice, e->machine)) {
             return complain(e->machine.name, "is cordoned at some peers only");
         }
     }

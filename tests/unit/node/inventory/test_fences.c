@@ -102,7 +102,7 @@ static void ask_edge(void)
 
 static bool is_closed(const struct node *n, uint32_t slice, uint32_t machine)
 {
-    return cordons_hold(n->ledger, slice, (struct ledger_machine){names[machine], "SIN", ""});
+    return cordons_cover(n->ledger, slice, (struct ledger_machine){names[machine], "SIN", ""});
 }
 
 /* --- the owner --- */

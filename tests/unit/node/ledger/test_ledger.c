@@ -47,7 +47,7 @@ static bool cordon(struct ledger *l, uint32_t slice, const char *name, struct co
 
 static bool is_cordoned(const struct ledger *l, uint32_t slice, const char *name)
 {
-    return cordons_hold(l, slice, ledger_locate(l, slice, name));
+    return cordons_cover(l, slice, ledger_locate(l, slice, name));
 }
 
 struct machine {
