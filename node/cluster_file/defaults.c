@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/cluster_file/row.h"
 #include "node/inventory/inventory_columns.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
@@ -33,24 +32,32 @@ static bool is_ambiguous(const void *user, uint32_t slice, const struct catalog_
     return false;
 }
 
-/* The catalog knows renamed machines by their addresses, and those of a peer's own file. */
-static bool find_machine(const struct catalog *catalog, const struct inventory_machine *row,
-                         const char *region, struct catalog_machine *out)
+static bool find_by_address(const struct catalog *catalog, const char *address, const char *region,
+                            struct catalog_machine *out)
 {
     bool is_found = false;
     const struct address_search search = {region, out, &is_found};
 
-    return catalog_machine_lookup(catalog, row->name, out) != 0 ||
-           (row->address[0] != '\0' &&
-            !catalog_search_address(catalog, row->address, is_ambiguous, &search) && is_found);
+    return address[0] != '\0' && !catalog_search_address(catalog, address, is_ambiguous, &search) &&
+           is_found;
 }
 
-void file_defaults_keep_regions(const struct cluster_file *stored, const struct catalog *catalog,
-                                struct inventory *next)
+/* The catalog knows renamed machines by their addresses, and those of a peer's own file. */
+static bool find_machine(const struct catalog *catalog, const struct inventory_machine *row,
+                         const char *region, struct catalog_machine *out)
+{
+    return catalog_machine_lookup(catalog, row->name, out) != 0 ||
+           find_by_address(catalog, row->address, region, out);
+}
+
+void file_defaults_keep_regions(const struct cluster_file *stored, struct file_places places,
+                                const struct catalog *catalog, struct inventory *next)
 {
     for (size_t i = 0; next->lacks_region && i < next->machine_count; i++) {
         struct inventory_machine *row = &next->machines[i];
-        const struct inventory_machine *old = file_row_named(stored, row->name);
+        const struct inventory_machine *named = file_row_named(stored, row->name);
+        const struct inventory_machine *old =
+            named != NULL ? named : file_row_at(places, row->address, NULL);
         struct catalog_machine m;
 
         if (old != NULL || find_machine(catalog, row, NULL, &m)) {
@@ -109,14 +116,17 @@ static void keep_row(const struct inventory *next, struct inventory_machine *row
 }
 
 /* The peers decide between a name and an address by which machines are busy at that moment. */
-static enum fly_status refuse_two_machines(const struct inventory *next,
-                                           const struct inventory_machine *row,
-                                           struct fly_error *error)
+static bool may_mean_two(const struct file_change *change, size_t index)
 {
-    return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "%.100s:%u: the name %s and its address may mean two different machines: "
-                         "list all columns, as `flyrpc machines export` does",
-                         next->file, row->line, row->name);
+    const struct inventory_machine *row = &change->next->machines[index];
+    const struct inventory_machine *old = change->before[index];
+    const struct inventory_machine *namesake = file_row_named(change->stored, row->name);
+    struct catalog_machine m;
+
+    return (namesake != NULL && namesake != old) ||
+           (old != NULL && strcmp(old->address, row->address) != 0 &&
+            find_by_address(change->catalog, row->address, row->region, &m) &&
+            strcmp(m.name, row->name) != 0);
 }
 
 /* For a machine without a stored row. Only its slice knows the numbers of its devices, and whether
@@ -135,9 +145,14 @@ static enum fly_status check_unstored(const struct inventory *next,
                              "that value of machine %s: add the column",
                              next->file, machine_columns[__builtin_ctz(unknown)].title, row->name);
     }
-    return m->address[0] != '\0' && row->address[0] != '\0' && strcmp(m->address, row->address) != 0
-               ? refuse_two_machines(next, row, error)
-               : FLY_OK;
+    if (m->address[0] != '\0' && strcmp(m->address, row->address) != 0) {
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "%.100s:%u: machine %s has the address %.127s, and no row in the cluster's file yet: "
+            "list that address, or all columns",
+            next->file, row->line, row->name, m->address);
+    }
+    return FLY_OK;
 }
 
 enum fly_status file_defaults_keep_values(const struct file_change *change, struct fly_error *error)
@@ -150,13 +165,16 @@ enum fly_status file_defaults_keep_values(const struct file_change *change, stru
     for (size_t i = 0; i < next->machine_count; i++) {
         struct inventory_machine *row = &next->machines[i];
         const struct inventory_machine *old = change->before[i];
-        const struct inventory_machine *namesake = file_row_named(change->stored, row->name);
         struct inventory_machine memory;
         struct catalog_machine m;
         char both[FLY_MACHINE_LABELS_SIZE];
 
-        if (namesake != NULL && namesake != old) {
-            return refuse_two_machines(next, row, error);
+        if (may_mean_two(change, i)) {
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "%.100s:%u: the name %s and its address may mean two different machines: "
+                "list all columns, as `flyrpc machines export` does",
+                next->file, row->line, row->name);
         }
         if (old == NULL && !find_machine(change->catalog, row, row->region, &m)) {
             next->default_count++;

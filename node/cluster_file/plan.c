@@ -1,7 +1,6 @@
 #include "node/cluster_file/plan.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "node/cluster_file/column_rules.h"
@@ -19,15 +18,6 @@ struct pairing {
     bool *kept;          /* for each stored row */
 };
 
-static int compare_places(const void *a, const void *b)
-{
-    const struct inventory_machine *x = *(const row_pointer *)a;
-    const struct inventory_machine *y = *(const row_pointer *)b;
-    const int order = strcmp(x->address, y->address);
-
-    return order != 0 ? order : strcmp(x->region, y->region);
-}
-
 static void pair(struct pairing *p, size_t index, row_pointer old)
 {
     if (old != NULL && p->before[index] == NULL && !p->kept[old - p->stored->rows]) {
@@ -36,27 +26,16 @@ static void pair(struct pairing *p, size_t index, row_pointer old)
     }
 }
 
-static struct pairing pair_rows(const struct cluster_file *stored, const struct inventory *next,
-                                struct pool *pool)
+static struct pairing pair_rows(const struct cluster_file *stored, struct file_places places,
+                                const struct inventory *next, struct pool *pool)
 {
     struct pairing p = {
         .stored = stored,
         .before = (row_pointer *)pool_take(pool, next->machine_count + 1, sizeof(row_pointer)),
         .kept = pool_take(pool, stored->count + 1, sizeof(bool))};
-    row_pointer *places = (row_pointer *)pool_take(pool, stored->count + 1, sizeof(row_pointer));
-    size_t count = 0;
 
-    for (size_t i = 0; i < stored->count; i++) {
-        if (stored->rows[i].address[0] != '\0') {
-            places[count++] = &stored->rows[i];
-        }
-    }
-    qsort((void *)places, count, sizeof(row_pointer), compare_places);
     for (size_t i = 0; i < next->machine_count; i++) {
-        row_pointer row = &next->machines[i];
-        const row_pointer *found = (const row_pointer *)bsearch(
-            (const void *)&row, (const void *)places, count, sizeof(row_pointer), compare_places);
-        pair(&p, i, found != NULL ? *found : NULL);
+        pair(&p, i, file_row_at(places, next->machines[i].address, next->machines[i].region));
     }
     for (size_t i = 0; i < next->machine_count; i++) {
         pair(&p, i, file_row_named(stored, next->machines[i].name));
@@ -197,8 +176,10 @@ enum fly_status file_plan(const struct cluster_file *stored, const struct catalo
                           struct inventory *next, Fly__V1__ApplyMachinesReply *reply,
                           struct pool *pool, struct fly_error *error)
 {
-    file_defaults_keep_regions(stored, catalog, next);
-    const struct pairing p = pair_rows(stored, next, pool);
+    const struct file_places places = file_places_of(stored, pool);
+
+    file_defaults_keep_regions(stored, places, catalog, next);
+    const struct pairing p = pair_rows(stored, places, next, pool);
     const struct file_change change = {stored, catalog, next, p.before};
     const struct listing busy = {catalog, true, reply, pool};
     const struct listing idle = {catalog, false, reply, pool};

@@ -73,6 +73,13 @@ apply 64 --yes name,address gpu,10.0.1.1 pi,10.0.2.9 fresh,10.0.2.1
 expect_text "$err" ":3: the name pi and its address"
 apply 64 --yes 'Name;IP address' 'gpu;10.0.1.1' 'pi;10.0.2.1'
 expect_text "$err" "column 'address' is missing"
+
+step "a row that still waits for its machine can be renamed"
+expect_exit 0 flyrpc reserve gpu --wait-for-room 60s
+apply 0 --detach name,region,address gpu,SIN,10.0.1.7 pi,LAN,10.0.2.1
+apply 0 --detach name,address trainer,10.0.1.7 pi,10.0.2.1
+expect_exit 0 flyrpc machines export
+expect_text "$out" trainer,SIN,10.0.1.7,32,
 stop_node p1
 
 step "it does not open a machine that a peer's own file has closed, or give it the address of another"
@@ -88,8 +95,12 @@ settles 2 bad
 apply 64 --yes name,address big,10.0.5.1 bad,10.0.5.2
 expect_text "$err" "column 'status' is missing"
 apply 64 --yes name,address,status big,10.0.5.2,up bad,10.0.5.1,down
+expect_text "$err" "machine bad has the address 10.0.5.2"
+apply 64 --yes name big
+expect_text "$err" "machine big has the address 10.0.5.1"
+apply 0 --json name,region,address pi,FRA,10.0.6.1
+apply 64 --yes name,address pi,10.0.5.2
 expect_text "$err" "may mean two different machines"
-apply 0 --json name,address pi,10.0.6.1
 
 step "a row gets no defaults while a silent peer may have its machine"
 stop_node c
