@@ -10,6 +10,7 @@ enum { STEP_MAX_MS = 3000, HEALING_STEP_MS = 600000, HEALING_STEPS_MAX = 1000, S
 /* A recent launch with a predecessor. */
 struct sent {
     uint64_t cookie;
+    uint64_t predecessor;
     uint64_t vm; /* that an answer has named; 0: none yet */
 };
 
@@ -52,7 +53,11 @@ static void succeed(struct lab *lab, struct owner_call call, uint64_t predecesso
     for (int left = sim_chance(lab->slice.w, 400) ? 2 : 1; left > 0; left--) {
         call.commit = sim_chance(lab->slice.w, 700);
         const uint64_t cookie = lone_launch(&lab->slice, call);
-        lab->sent[cookie % SENT_MAX] = (struct sent){.cookie = cookie};
+        lab->sent[cookie % SENT_MAX] = (struct sent){.cookie = cookie, .predecessor = predecessor};
+        /* A second move to the same period would fail for the overlap alone. */
+        if (call.terms.starts_s != 0 && sim_chance(lab->slice.w, 500)) {
+            pick_period(lab->slice.w, call.terms.until_s * 1000LL + 60000, &call);
+        }
     }
 }
 
@@ -136,6 +141,12 @@ static void answered(struct lone *l, const struct owner_answer *a)
         }
     }
     sent->vm = a->code == OWNER_VM ? a->vm_id : sent->vm;
+    for (size_t i = 0; i < SENT_MAX && sent->vm != 0; i++) {
+        const struct sent *other = &lab_of(l)->sent[i];
+        if (other->predecessor == sent->predecessor && other->vm != 0 && other->vm != sent->vm) {
+            sim_fail(l->w, "one predecessor has got two successors");
+        }
+    }
 }
 
 static void happened(struct lone *l, const struct event *e)
