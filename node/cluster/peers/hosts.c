@@ -131,10 +131,24 @@ static bool is_due(const struct asked *a, bool is_round, int64_t now_ms)
     return !a->asking && a->again_ms <= now_ms + (is_round ? HOSTS_EVERY_MS - 1 : 0);
 }
 
+static void read_own(struct hosts *h)
+{
+    struct host_facts *own = &h->facts[0];
+
+    if (hosts_own(h, own) && h->config.directory != NULL) {
+        (void)directory_vm_address(h->config.directory, own->slice, own->address,
+                                   sizeof own->address);
+    }
+}
+
 void hosts_tick(struct hosts *h, int64_t now_ms)
 {
     const struct directory *d = h->config.directory;
 
+    /* A node's machine appears when its slice opens, and by then the pauses may be long. */
+    if (h->facts[0].slice == 0) {
+        read_own(h);
+    }
     if (now_ms < h->due_ms && now_ms < h->look_ms) {
         return;
     }
@@ -142,10 +156,7 @@ void hosts_tick(struct hosts *h, int64_t now_ms)
     h->look_ms = now_ms + LOOK_MS;
     if (is_round) {
         later(&h->asked[0], now_ms);
-        struct host_facts *own = &h->facts[0];
-        if (hosts_own(h, own) && d != NULL) {
-            (void)directory_vm_address(d, own->slice, own->address, sizeof own->address);
-        }
+        read_own(h);
     }
     h->due_ms = h->asked[0].again_ms;
     if (h->config.links == NULL) {
@@ -157,7 +168,8 @@ void hosts_tick(struct hosts *h, int64_t now_ms)
         bool brings = !m->self && m->state == GOSSIP_ALIVE && m->meta.slice_count > 0;
         uint32_t place = brings ? place_of(h, m) : 0;
         struct asked *a = &h->asked[place];
-        if (place != 0 && is_due(a, is_round, now_ms)) {
+        const bool has_opened = m->meta.serving && !a->served && !a->asking;
+        if (place != 0 && (has_opened || is_due(a, is_round, now_ms))) {
             a->served = m->meta.serving;
             ask(h, place, now_ms);
         }

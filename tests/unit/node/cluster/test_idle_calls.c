@@ -205,6 +205,35 @@ static void test_only_a_certain_non_host_is_asked_seldom(void **state)
     hosts_destroy(hosts);
 }
 
+static bool describe_own(void *is_open, struct host_facts *out)
+{
+    out->slice = *(bool *)is_open ? 1 : 0;
+    return *(bool *)is_open;
+}
+
+static void test_a_host_that_opens_late_is_known_at_once(void **state)
+{
+    bool is_open = false;
+    uint32_t count = 0;
+    struct hosts *hosts = hosts_create(&(struct hosts_config){.directory = &w.directory,
+                                                              .links = (struct links *)&w,
+                                                              .own = describe_own,
+                                                              .user = &is_open});
+
+    (void)state;
+    add_peer();
+    w.directory.members[0].meta.serving = false;
+    run(hosts_turn, hosts, HOSTS_EVERY_MS);
+    assert_int_equal(hosts_all(hosts, &count)[0].slice, 0);
+    is_open = w.is_host[0] = w.directory.members[0].meta.serving = true;
+    run(hosts_turn, hosts, TURN_MS);
+    assert_int_equal(hosts_all(hosts, &count)[0].slice, 1);
+    assert_int_equal(w.calls[0], 1);
+    run(hosts_turn, hosts, TURN_MS);
+    assert_int_equal(w.calls[0], 0);
+    hosts_destroy(hosts);
+}
+
 /* --- the records of key holders --- */
 
 static int64_t interval_ms(const struct front *f, bool proved)
@@ -324,6 +353,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_hosts_are_asked_together, begin, end),
         cmocka_unit_test_setup_teardown(test_only_a_certain_non_host_is_asked_seldom, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_host_that_opens_late_is_known_at_once, begin, end),
         cmocka_unit_test_setup_teardown(test_holders_keep_their_rate, begin, end),
         cmocka_unit_test_setup_teardown(test_holders_that_left_delay_no_call, begin, end),
         cmocka_unit_test_setup_teardown(test_a_dropped_key_renews_all_proofs, begin, end),
