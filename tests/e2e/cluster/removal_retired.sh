@@ -61,4 +61,7 @@ expect_exit 1 fly doctor
 expect_text "$out" "flyrpc backup restore --app lost"
 refuse_text "$out" "start the node on host4"
 expect_exit 0 fly apps destroy lost --yes
+expect_exit 64 fly deploy "$tmp/worker" --name lost --volume lost:/data:20MB --stop-timeout 1s
+expect_text "$err" "volume 'lost' was lost with its host host4"
+expect_exit 0 fly volume remove lost
 expect_exit 0 fly deploy "$tmp/worker" --name lost --volume lost:/data:20MB --stop-timeout 1s
