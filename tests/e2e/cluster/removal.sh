@@ -46,6 +46,8 @@ add_again() {
     reboot_mounts "$1"
     mv "$tmp/home$1/state" "$(mktemp -d "$tmp/former.XXXX")"
     mend "$1"
+    # The kernel takes a moment to use the link again, and to forget the neighbours that it could not reach.
+    wait_for 30 "the link" at "$1" bash -c "exec 2>/dev/null <>/dev/tcp/10.74.0.$2/7401"
     expect_exit 0 at "$1" flynode join --host --region SIN --via "10.74.0.$2" "$join_token"
     start_host "$1"
     wait_for 60 "three machines" lists machines "host1 host2 host3"
