@@ -44,10 +44,28 @@ static bool find_by_address(const struct catalog *catalog, const char *address, 
 
 /* The catalog knows renamed machines by their addresses, and those of a peer's own file. */
 static bool find_machine(const struct catalog *catalog, const struct inventory_machine *row,
-                         const char *region, struct catalog_machine *out)
+                         struct catalog_machine *out)
 {
     return catalog_machine_lookup(catalog, row->name, out) != 0 ||
-           find_by_address(catalog, row->address, region, out);
+           find_by_address(catalog, row->address, row->region, out);
+}
+
+/* NULL: the machine is new. A name counts first, because several regions may have one address. */
+static const char *present_region(const struct cluster_file *stored, struct file_places places,
+                                  const struct catalog *catalog,
+                                  const struct inventory_machine *row,
+                                  struct catalog_machine *memory)
+{
+    const struct inventory_machine *old = file_row_named(stored, row->name);
+
+    if (old == NULL && catalog_machine_lookup(catalog, row->name, memory) != 0) {
+        return memory->region;
+    }
+    old = old != NULL ? old : file_row_at(places, row->address, NULL);
+    if (old != NULL) {
+        return old->region;
+    }
+    return find_by_address(catalog, row->address, NULL, memory) ? memory->region : NULL;
 }
 
 void file_defaults_keep_regions(const struct cluster_file *stored, struct file_places places,
@@ -55,14 +73,11 @@ void file_defaults_keep_regions(const struct cluster_file *stored, struct file_p
 {
     for (size_t i = 0; next->lacks_region && i < next->machine_count; i++) {
         struct inventory_machine *row = &next->machines[i];
-        const struct inventory_machine *named = file_row_named(stored, row->name);
-        const struct inventory_machine *old =
-            named != NULL ? named : file_row_at(places, row->address, NULL);
         struct catalog_machine m;
+        const char *region = present_region(stored, places, catalog, row, &m);
 
-        if (old != NULL || find_machine(catalog, row, NULL, &m)) {
-            (void)fly_copy_string(row->region, sizeof row->region,
-                                  old != NULL ? old->region : m.region);
+        if (region != NULL) {
+            (void)fly_copy_string(row->region, sizeof row->region, region);
         }
     }
 }
@@ -123,10 +138,17 @@ static bool may_mean_two(const struct file_change *change, size_t index)
     const struct inventory_machine *namesake = file_row_named(change->stored, row->name);
     struct catalog_machine m;
 
-    return (namesake != NULL && namesake != old) ||
-           (old != NULL && strcmp(old->address, row->address) != 0 &&
-            find_by_address(change->catalog, row->address, row->region, &m) &&
-            strcmp(m.name, row->name) != 0);
+    if (namesake != NULL && namesake != old) {
+        return true;
+    }
+    const bool name_has_other_address =
+        namesake != NULL ? strcmp(namesake->address, row->address) != 0
+                         : catalog_machine_lookup(change->catalog, row->name, &m) != 0 &&
+                               strcmp(m.address, row->address) != 0;
+
+    return name_has_other_address &&
+           (old != namesake || (find_by_address(change->catalog, row->address, row->region, &m) &&
+                                strcmp(m.name, row->name) != 0));
 }
 
 /* For a machine without a stored row. Only its slice knows the numbers of its devices, and whether
@@ -176,7 +198,7 @@ enum fly_status file_defaults_keep_values(const struct file_change *change, stru
                 "list all columns, as `flyrpc machines export` does",
                 next->file, row->line, row->name);
         }
-        if (old == NULL && !find_machine(change->catalog, row, row->region, &m)) {
+        if (old == NULL && !find_machine(change->catalog, row, &m)) {
             next->default_count++;
             continue;
         }

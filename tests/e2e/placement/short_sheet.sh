@@ -95,10 +95,15 @@ settles 2 bad
 apply 64 --yes name,address big,10.0.5.1 bad,10.0.5.2
 expect_text "$err" "column 'status' is missing"
 apply 64 --yes name,address,status big,10.0.5.2,up bad,10.0.5.1,down
-expect_text "$err" "machine bad has the address 10.0.5.2"
+expect_text "$err" "may mean two different machines"
 apply 64 --yes name big
 expect_text "$err" "machine big has the address 10.0.5.1"
+apply 0 --json name,region,address pi,SIN,10.0.5.1
+apply 0 --plan name,address pi,10.0.6.1 big,10.0.5.1
+refuse_text "$out" renamed
 apply 0 --json name,region,address pi,FRA,10.0.6.1
+apply 64 --yes name,address bad,10.0.6.1
+expect_text "$err" "may mean two different machines"
 apply 64 --yes name,address pi,10.0.5.2
 expect_text "$err" "may mean two different machines"
 
