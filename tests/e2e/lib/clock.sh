@@ -6,7 +6,10 @@
 set_clock() { ln -sfn -- "$(($1)) $((${2:-0}))" "$tmp/clock-offsets"; }
 
 # shifted COMMAND... - also a function such as start_node
-shifted() { FLY_CLOCK_FILE=$tmp/clock-offsets LD_PRELOAD=$FLY_BIN/fly_clock.so "$@"; }
+shifted() {
+    ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 FLY_CLOCK_FILE=$tmp/clock-offsets \
+        LD_PRELOAD=$FLY_BIN/fly_clock.so "$@"
+}
 
 # settle_clock DIRECTORY [OFFSET_S] - the present time, plus the offset, has already held for a day.
 settle_clock() {
