@@ -177,7 +177,6 @@ static struct guard_report watch_command(struct cleaner *c)
             is_stopping = true;
         }
     }
-    hold_guard_reap();
     c->tend->command.session.stop_fd = -1;
     read_output(c);
     put_line(c);

@@ -229,12 +229,6 @@ static void restore_terminal(const struct guard_report *last)
     (void)close(guard.terminal);
 }
 
-void hold_guard_reap(void)
-{
-    while (waitpid(guard.pid, NULL, 0) < 0 && errno == EINTR) {
-    }
-}
-
 /* The client has inherited the processes of its dead guard. */
 static struct guard_report sweep(void)
 {
@@ -258,10 +252,9 @@ struct guard_report hold_guard_wait(int64_t until_ms)
     if (!has_died && report.news != GUARD_FINISHED) {
         return report;
     }
-    if (has_died) {
-        hold_guard_reap();
-        report = sweep();
+    while (waitpid(guard.pid, NULL, 0) < 0 && errno == EINTR) {
     }
+    report = has_died ? sweep() : report;
     if (guard.terminal >= 0) {
         restore_terminal(&report);
     }

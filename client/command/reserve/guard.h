@@ -50,8 +50,6 @@ int hold_guard_fd(void);
 /* Waits for a report until this time of the boot clock. After GUARD_FINISHED, the client has its
  * terminal back, and its signals as after hold_guard_shield. */
 struct guard_report hold_guard_wait(int64_t until_ms);
-/* After GUARD_FINISHED. The guard takes a moment to exit, which the release need not wait for. */
-void hold_guard_reap(void);
 /* The next SIGINT or SIGTERM does not interrupt the client, which has a machine to give back. */
 void hold_guard_shield(void);
 /* Whether the client has had SIGHUP, SIGINT or SIGTERM since the command's start. */

@@ -413,9 +413,6 @@ static int hold_granted(struct command *command, const struct launch_input *inpu
         code = run_program(&hold);
     }
     release(&hold, hold.has_failed ? input->keep_s : 0);
-    if (hold.has_run) {
-        hold_guard_reap();
-    }
     leases_fini(&leases);
     return code;
 }
@@ -452,9 +449,6 @@ static int hold_inside(struct command *command, int64_t wait_ms)
         hold_variables_set(hold.leases);
         code = announce_inside(hold.leases) ? run_program(&hold) : EXIT_ERROR;
         command->session.stop_fd = -1;
-    }
-    if (hold.has_run) {
-        hold_guard_reap();
     }
     inside_fini(&inside);
     return code;
