@@ -13,11 +13,12 @@ own_etcd
 
 boards_up 5 ana ben
 small_board_up 6 ana ben
-cluster_init p1
+# With the default roles, each peer holds the keys. The gate reads users' SSH keys from a key holder.
+cluster_init p1 --roles-for-join peer,edge,dash,admit
 start_member p1
 for name in p2 p3; do
     cluster_join "$name"
-    start_member "$name" --roles peer,edge
+    start_member "$name"
 done
 use_edges regions,launch,read,destroy,run,exec,admin,watch p1 p2 p3
 wait_for 60 "the peers" members_are alive p1 p2 p3
