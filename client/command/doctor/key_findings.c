@@ -58,7 +58,7 @@ static void report_few_holders(const struct census *c, struct doctor *d)
     }
     doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL,
                "only one live node holds the cluster's keys: without it, nobody can sign in, admit "
-               "nodes or renew credentials",
+               "nodes or renew credentials, and gates cannot read users' SSH keys",
                fix);
 }
 
