@@ -4,12 +4,17 @@
  *
  * A page looks at a bounded number of events, so that no filter holds up the loop: it may hold
  * fewer than were asked for, or none, and still have a next one.
+ *
+ * The rings trail the owners, so a first page waits for a refresh. It could otherwise lack a change
+ * that has been acknowledged.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
 #include "node/events/core/history.h"
+#include "node/events/feature_state.h"
+#include "node/events/front_history.h"
 #include "node/events/front_watch_parts.h"
 #include "node/events/history_query.h"
 #include "node/events/stored_events.h"
@@ -20,6 +25,7 @@
 #include "proto/model/vmid.h"
 
 enum { HISTORY_MAX = 500, HISTORY_DEFAULT = 100, HISTORY_LOOKS_MAX = STORED_EVENTS_MAX };
+enum { REFRESH_MAX_MS = 1500 }; /* an owner that has fallen silent still counts as reachable */
 
 struct wanted {
     uint64_t vm; /* 0: all */
@@ -56,8 +62,11 @@ static bool read_request(struct front *f, struct rpc_call *call, struct wanted *
     return watch_types(call, q->types, q->n_types, &out->filter.types);
 }
 
-/* A page that waits for what nodes have in their files. */
+/* A page that waits for the owners' latest events, and then for what nodes have in their files. */
 struct page {
+    struct fly_list link; /* in events_state.first_pages, during the refresh */
+    uint64_t refresh;
+    int64_t refresh_until_ms;
     struct front *front;
     uint64_t cookie;
     struct wanted wanted;
@@ -176,6 +185,59 @@ static void on_stored(struct stored_events *s)
     fanout_release(&FLY_CONTAINER(s, struct part, stored)->page->fan);
 }
 
+/* `before` is NULL for a first page. */
+static void read_page(struct page *p, const struct cursors *before)
+{
+    struct front *f = p->front;
+
+    p->fan = fanout_begin(f, NULL, on_all_replies);
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const struct stream *st = streams_at(f->config.streams, i);
+        const uint64_t first = history_first(st->tag, st->incarnation, st->retain.last, before);
+        if (st->forgotten || first == 0 ||
+            (p->wanted.vm != 0 && vmid_tag(p->wanted.vm) != st->tag)) {
+            continue;
+        }
+        struct part *part = &p->parts[p->count++];
+        *part = (struct part){.page = p, .stored = {st->tag, st->incarnation, first, on_stored}};
+        /* The files of a retired slice have gone with its node. */
+        part->asked = first < retain_first(&st->retain) && !st->retired;
+        part->stored.silent = part->asked && !stored_events_ask(f, &part->stored);
+        if (part->asked && !part->stored.silent) {
+            fanout_hold(&p->fan);
+        }
+    }
+    fanout_release(&p->fan);
+}
+
+/* --- the refresh --- */
+
+/* The oldest page has the earliest refresh and the earliest limit. NULL: none waits. */
+static struct page *oldest_first_page(const struct front *f)
+{
+    const struct fly_list *pages = &events_state(f)->first_pages;
+
+    return fly_list_empty(pages) ? NULL : FLY_CONTAINER(pages->next, struct page, link);
+}
+
+int64_t front_history_deadline(const struct front *f)
+{
+    const struct page *p = oldest_first_page(f);
+
+    return p != NULL ? p->refresh_until_ms : INT64_MAX;
+}
+
+void front_history_tick(struct front *f, int64_t now_ms)
+{
+    for (struct page *p = oldest_first_page(f);
+         p != NULL &&
+         (now_ms >= p->refresh_until_ms || streams_are_fresh(f->config.streams, p->refresh));
+         p = oldest_first_page(f)) {
+        fly_list_drop(&p->link);
+        read_page(p, NULL);
+    }
+}
+
 static void front_history(struct front *f, const struct front_request *in)
 {
     const Fly__V1__HistoryRequest *q = in->message;
@@ -192,27 +254,15 @@ static void front_history(struct front *f, const struct front_request *in)
     }
     struct page *p = malloc(sizeof *p);
     FLY_CHECK(p != NULL);
-    *p = (struct page){.front = f,
-                       .cookie = cookie,
-                       .wanted = wanted,
-                       .fan = fanout_begin(f, NULL, on_all_replies)};
-    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
-        const struct stream *st = streams_at(f->config.streams, i);
-        const uint64_t first = history_first(st->tag, st->incarnation, st->retain.last,
-                                             q->before[0] != '\0' ? &place : NULL);
-        if (st->forgotten || first == 0 || (wanted.vm != 0 && vmid_tag(wanted.vm) != st->tag)) {
-            continue;
-        }
-        struct part *part = &p->parts[p->count++];
-        *part = (struct part){.page = p, .stored = {st->tag, st->incarnation, first, on_stored}};
-        /* The files of a retired slice have gone with its node. */
-        part->asked = first < retain_first(&st->retain) && !st->retired;
-        part->stored.silent = part->asked && !stored_events_ask(f, &part->stored);
-        if (part->asked && !part->stored.silent) {
-            fanout_hold(&p->fan);
-        }
+    *p = (struct page){.front = f, .cookie = cookie, .wanted = wanted};
+    if (q->before[0] != '\0') {
+        read_page(p, &place);
+        return;
     }
-    fanout_release(&p->fan);
+    p->refresh = streams_refresh(f->config.streams);
+    p->refresh_until_ms = in->now.boot_ms + REFRESH_MAX_MS;
+    fly_list_append(&events_state(f)->first_pages, &p->link);
+    front_history_tick(f, in->now.boot_ms);
 }
 
 const struct front_method history_methods[] = {

@@ -31,6 +31,7 @@ bool view_is_complete(const struct front *f, const struct line_demand *d);
 /* A round of questions to the owners about their latest events. All zero: there has been none. */
 struct view_refresh {
     int64_t began_ms;
+    uint64_t number;
 };
 
 /* Whether the catalog has what the owners had committed at `since_ms`. If not, this asks them. */

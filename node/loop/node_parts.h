@@ -157,6 +157,7 @@ struct node {
     struct rounds applying;
     uint64_t version_settings; /* of the token book, when the cluster's version was read */
     bool inventory_applied;
+    uint64_t inventory_refresh; /* the last streams_refresh that a round has asked for */
     int64_t host_name_until_ms; /* a new host waits so long for the names of other machines */
     struct descriptor_shares shares;
     struct rpc_server *server;

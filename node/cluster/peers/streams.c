@@ -25,7 +25,7 @@ struct streams {
     struct stream *slots[STREAMS_MAX];
     uint32_t count;
     uint32_t answers;
-    uint32_t refresh; /* calls of streams_refresh */
+    uint64_t refresh; /* calls of streams_refresh */
     uint64_t refused;
     int64_t now_ms; /* of the call under way: for the callbacks of follow */
 };
@@ -354,14 +354,31 @@ void streams_snapshot_end(struct streams *s, uint32_t tag, uint64_t incarnation,
 
 /* --- repair --- */
 
-void streams_refresh(struct streams *s)
+uint64_t streams_refresh(struct streams *s)
 {
-    s->refresh++;
+    return ++s->refresh;
 }
 
-bool streams_is_fresh(const struct streams *s, const struct stream *st)
+bool streams_is_fresh(const struct stream *st, uint64_t refresh)
 {
-    return st->local || (st->refreshed == s->refresh && !st->follow.lost);
+    return st->local || (st->refreshed >= refresh && !st->follow.lost);
+}
+
+bool streams_are_fresh(const struct streams *s, uint64_t refresh)
+{
+    for (uint32_t i = 0; i < s->count; i++) {
+        const struct stream *st = s->slots[i];
+        if (catalog_slice_reachable(s->config.catalog, st->tag) && !streams_is_fresh(st, refresh)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A follower that is in doubt or lost asks anyway, and pauses after a failure. */
+static bool is_refresh_due(const struct streams *s, const struct stream *st)
+{
+    return st->refreshed != s->refresh && !st->follow.doubt && !st->follow.lost;
 }
 
 static void replay_done(void *user, uint64_t context, struct rpc_reply *reply)
@@ -498,8 +515,7 @@ static void repair(struct streams *s, struct stream *st, int64_t now_ms)
     if (st->local || st->forgotten || !st->owner_known || st->asking) {
         return;
     }
-    /* A follower that is in doubt or lost asks anyway, and pauses after a failure. */
-    if (st->refreshed != s->refresh && !st->follow.doubt && !st->follow.lost) {
+    if (is_refresh_due(s, st)) {
         follow_moved(&st->follow, now_ms);
     }
     const enum follow_want want = follow_next(&st->follow, now_ms);
@@ -539,7 +555,7 @@ int64_t streams_deadline(const struct streams *s)
     for (uint32_t i = 0; i < s->count; i++) {
         const struct stream *st = s->slots[i];
         if (!st->local && !st->forgotten && st->owner_known && !st->asking) {
-            int64_t at_ms = follow_deadline(&st->follow);
+            int64_t at_ms = is_refresh_due(s, st) ? s->now_ms : follow_deadline(&st->follow);
             due_ms = at_ms < due_ms ? at_ms : due_ms;
         }
     }

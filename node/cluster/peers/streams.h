@@ -50,8 +50,8 @@ struct stream {
     uint64_t asked_incarnation;
     uint32_t question;      /* of follow: the one under way */
     bool asking;            /* an RPC of the repair is under way */
-    uint32_t asked_refresh; /* the last streams_refresh before the question under way */
-    uint32_t refreshed;     /* the last streams_refresh that the owner has answered */
+    uint64_t asked_refresh; /* the last streams_refresh before the question under way */
+    uint64_t refreshed;     /* the last streams_refresh that the owner has answered */
     uint32_t strays;  /* messages of another publisher, which gossip may yet name as the owner */
     int64_t stray_ms; /* of the first */
     int64_t handover_until_ms; /* the former owner's messages may still arrive */
@@ -96,10 +96,13 @@ void streams_remember(struct streams *s, uint32_t tag, uint64_t incarnation, uin
 void streams_ask_others(struct streams *s, int64_t now_ms);
 /* Every slice of the cluster is known here, as far as anybody who lives could tell. */
 bool streams_complete(const struct streams *s);
-/* Asks every owner for its latest events, and repeats the question until the owner has answered. */
-void streams_refresh(struct streams *s);
-/* Whether the catalog has all that the slice had committed before the last streams_refresh. */
-bool streams_is_fresh(const struct streams *s, const struct stream *st);
+/* Asks every owner for its latest events, and repeats the question until the owner has answered.
+ * Returns the number of this refresh, so that later ones keep no caller waiting. */
+[[nodiscard]] uint64_t streams_refresh(struct streams *s);
+/* Whether this node has all that the slice had committed before that refresh. */
+bool streams_is_fresh(const struct stream *st, uint64_t refresh);
+/* The same for all slices that are reachable. */
+bool streams_are_fresh(const struct streams *s, uint64_t refresh);
 /* The directory changed: follows new owners, knows new slices. */
 void streams_update(struct streams *s, int64_t now_ms);
 /* One opened message of the feed; `source` is the publisher that was followed. */

@@ -99,7 +99,9 @@ static void confirm_file(void *node)
 
 static void refresh_events(void *node)
 {
-    streams_refresh(((struct node *)node)->streams);
+    struct node *n = node;
+
+    n->inventory_refresh = streams_refresh(n->streams);
 }
 
 static void read_known(void *node, struct inventory_known *out)

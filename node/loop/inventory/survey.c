@@ -23,7 +23,7 @@ static void add_other(const struct node *n, uint32_t own, uint32_t tag, int64_t 
     if (st == NULL || !stream_live(st, now_ms)) {
         others->unheard = tag;
     }
-    if (st == NULL || !streams_is_fresh(n->streams, st) ||
+    if (st == NULL || !streams_is_fresh(st, n->inventory_refresh) ||
         !(st->local || front_ledger_has_read_slice(n->front, tag))) {
         others->unread = tag;
     }

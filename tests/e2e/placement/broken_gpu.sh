@@ -65,9 +65,7 @@ has server 3 2 free
 release "$highest"
 takes '[0, 1, 3]' --device gpu=3
 release "$vm"
-# The edge subscribes to the restarted peer's events only after it can launch there.
-has_releases() { run flyrpc history --type vm_destroyed --json && jq -e 'length == 4' "$out" >/dev/null; }
-wait_for 30 "the four releases" has_releases
+expect_exit 0 flyrpc history --type vm_destroyed --json
 expect_json '.[0].devices.gpu == [0, 1, 3] and .[1].devices.gpu == [3]'
 expect_exit 2 flyrpc reserve --device gpu=4 --wait-for-room 1h --json
 expect_json '.error.reason == "NO_MATCH"'
