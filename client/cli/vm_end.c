@@ -12,7 +12,7 @@ enum { SEARCH_MS = 1500, NAMESAKES_MAX = 50 };
 static bool search(struct command *command, Fly__V1__HistoryRequest request, struct vm_end *end)
 {
     Fly__V1__EventType type = FLY__V1__EVENT_TYPE__EVENT_VM_DESTROYED;
-    const int64_t until_ms = fly_clock_boot_ms() + SEARCH_MS;
+    int64_t until_ms = 0;
 
     *end = (struct vm_end){0};
     request.types = &type;
@@ -32,6 +32,9 @@ static bool search(struct command *command, Fly__V1__HistoryRequest request, str
                 end->event = page->events[i];
                 return true;
             }
+        }
+        if (request.before[0] == '\0') { /* the first page may have waited for a silent peer */
+            until_ms = fly_clock_boot_ms() + SEARCH_MS;
         }
         request.before = page->next;
     } while (request.before[0] != '\0' && fly_clock_boot_ms() < until_ms);

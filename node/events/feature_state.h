@@ -12,7 +12,7 @@ struct events_state {
     struct watch_batches *batches;
     struct watch_members *members; /* NULL before the first turn */
     int64_t watch_due_ms;          /* an owner is asked again */
-    struct fly_list first_pages;   /* of Edge.History, the oldest first */
+    struct fly_list first_pages;   /* of Edge.History, which wait for a refresh */
     uint32_t usage_count;          /* calls of Edge.Usage under way */
     struct history_store *history; /* of the slice here; NULL: there is none */
 };

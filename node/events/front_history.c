@@ -25,7 +25,7 @@
 #include "proto/model/vmid.h"
 
 enum { HISTORY_MAX = 500, HISTORY_DEFAULT = 100, HISTORY_LOOKS_MAX = STORED_EVENTS_MAX };
-enum { REFRESH_MAX_MS = 1500 }; /* an owner that has fallen silent still counts as reachable */
+enum { REFRESH_MAX_MS = 1500 }; /* how long a first page waits for a silent owner */
 
 struct wanted {
     uint64_t vm; /* 0: all */
@@ -185,6 +185,11 @@ static void on_stored(struct stored_events *s)
     fanout_release(&FLY_CONTAINER(s, struct part, stored)->page->fan);
 }
 
+static bool reads_slice(const struct page *p, const struct stream *st)
+{
+    return !st->forgotten && (p->wanted.vm == 0 || vmid_tag(p->wanted.vm) == st->tag);
+}
+
 /* `before` is NULL for a first page. */
 static void read_page(struct page *p, const struct cursors *before)
 {
@@ -194,8 +199,7 @@ static void read_page(struct page *p, const struct cursors *before)
     for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
         const struct stream *st = streams_at(f->config.streams, i);
         const uint64_t first = history_first(st->tag, st->incarnation, st->retain.last, before);
-        if (st->forgotten || first == 0 ||
-            (p->wanted.vm != 0 && vmid_tag(p->wanted.vm) != st->tag)) {
+        if (first == 0 || !reads_slice(p, st)) {
             continue;
         }
         struct part *part = &p->parts[p->count++];
@@ -212,29 +216,59 @@ static void read_page(struct page *p, const struct cursors *before)
 
 /* --- the refresh --- */
 
-/* The oldest page has the earliest refresh and the earliest limit. NULL: none waits. */
-static struct page *oldest_first_page(const struct front *f)
+/* An owner that has just started acknowledges changes before its slice is reachable from here. */
+static bool may_have_news(const struct front *f, const struct stream *st)
 {
-    const struct fly_list *pages = &events_state(f)->first_pages;
+    const struct gossip_member *owner = directory_owner(f->config.directory, st->tag);
 
-    return fly_list_empty(pages) ? NULL : FLY_CONTAINER(pages->next, struct page, link);
+    return (owner != NULL && owner->state == GOSSIP_ALIVE) ||
+           catalog_slice_reachable(f->config.catalog, st->tag);
+}
+
+static bool is_refreshed(const struct page *p)
+{
+    const struct front *f = p->front;
+
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const struct stream *st = streams_at(f->config.streams, i);
+        if (reads_slice(p, st) && !streams_is_fresh(st, p->refresh) && may_have_news(f, st)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The caller must still get the other slices' events in time. */
+static int64_t refresh_limit_ms(const struct front_request *in)
+{
+    const int64_t deadline_ms = rpc_call_deadline_ms(in->call);
+    const int64_t half_ms = deadline_ms != 0 ? (deadline_ms - in->now.boot_ms) / 2 : INT64_MAX;
+
+    return in->now.boot_ms + earlier_ms(half_ms, REFRESH_MAX_MS);
 }
 
 int64_t front_history_deadline(const struct front *f)
 {
-    const struct page *p = oldest_first_page(f);
+    const struct fly_list *pages = &events_state(f)->first_pages;
+    int64_t due_ms = INT64_MAX;
 
-    return p != NULL ? p->refresh_until_ms : INT64_MAX;
+    for (struct fly_list *at = pages->next; at != pages; at = at->next) {
+        due_ms = earlier_ms(due_ms, FLY_CONTAINER(at, struct page, link)->refresh_until_ms);
+    }
+    return due_ms;
 }
 
 void front_history_tick(struct front *f, int64_t now_ms)
 {
-    for (struct page *p = oldest_first_page(f);
-         p != NULL &&
-         (now_ms >= p->refresh_until_ms || streams_are_fresh(f->config.streams, p->refresh));
-         p = oldest_first_page(f)) {
-        fly_list_drop(&p->link);
-        read_page(p, NULL);
+    const struct fly_list *pages = &events_state(f)->first_pages;
+
+    for (struct fly_list *at = pages->next; at != pages;) {
+        struct page *p = FLY_CONTAINER(at, struct page, link);
+        at = at->next;
+        if (now_ms >= p->refresh_until_ms || is_refreshed(p)) {
+            fly_list_drop(&p->link);
+            read_page(p, NULL);
+        }
     }
 }
 
@@ -260,9 +294,12 @@ static void front_history(struct front *f, const struct front_request *in)
         return;
     }
     p->refresh = streams_refresh(f->config.streams);
-    p->refresh_until_ms = in->now.boot_ms + REFRESH_MAX_MS;
-    fly_list_append(&events_state(f)->first_pages, &p->link);
-    front_history_tick(f, in->now.boot_ms);
+    p->refresh_until_ms = refresh_limit_ms(in);
+    if (is_refreshed(p)) {
+        read_page(p, NULL);
+    } else {
+        fly_list_append(&events_state(f)->first_pages, &p->link);
+    }
 }
 
 const struct front_method history_methods[] = {

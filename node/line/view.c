@@ -229,9 +229,20 @@ bool view_is_complete(const struct front *f, const struct line_demand *d)
            are_all_peers_heard(f) && (!d->spec.runs || have_all_hosts_reported(f));
 }
 
+static bool are_streams_fresh(const struct front *f, uint64_t refresh)
+{
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const struct stream *st = streams_at(f->config.streams, i);
+        if (catalog_slice_reachable(f->config.catalog, st->tag) && !streams_is_fresh(st, refresh)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool view_catch_up(struct view_refresh *r, const struct front *f, int64_t since_ms, int64_t now_ms)
 {
-    if (now_ms < r->began_ms + REFRESH_MAX_MS && !streams_are_fresh(f->config.streams, r->number)) {
+    if (now_ms < r->began_ms + REFRESH_MAX_MS && !are_streams_fresh(f, r->number)) {
         return false;
     }
     if (r->began_ms >= since_ms) {
@@ -239,5 +250,5 @@ bool view_catch_up(struct view_refresh *r, const struct front *f, int64_t since_
     }
     r->began_ms = now_ms;
     r->number = streams_refresh(f->config.streams);
-    return streams_are_fresh(f->config.streams, r->number);
+    return are_streams_fresh(f, r->number);
 }

@@ -364,17 +364,6 @@ bool streams_is_fresh(const struct stream *st, uint64_t refresh)
     return st->local || (st->refreshed >= refresh && !st->follow.lost);
 }
 
-bool streams_are_fresh(const struct streams *s, uint64_t refresh)
-{
-    for (uint32_t i = 0; i < s->count; i++) {
-        const struct stream *st = s->slots[i];
-        if (catalog_slice_reachable(s->config.catalog, st->tag) && !streams_is_fresh(st, refresh)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* A follower that is in doubt or lost asks anyway, and pauses after a failure. */
 static bool is_refresh_due(const struct streams *s, const struct stream *st)
 {

@@ -101,8 +101,6 @@ bool streams_complete(const struct streams *s);
 [[nodiscard]] uint64_t streams_refresh(struct streams *s);
 /* Whether this node has all that the slice had committed before that refresh. */
 bool streams_is_fresh(const struct stream *st, uint64_t refresh);
-/* The same for all slices that are reachable. */
-bool streams_are_fresh(const struct streams *s, uint64_t refresh);
 /* The directory changed: follows new owners, knows new slices. */
 void streams_update(struct streams *s, int64_t now_ms);
 /* One opened message of the feed; `source` is the publisher that was followed. */

@@ -1,42 +1,67 @@
 #!/bin/bash
-# The history has every acknowledged change at once, also at an edge whose feed of events is dead. A silent peer delays
-# it only briefly.
-# Labels: slow cost=10
+# The history has every acknowledged change at once, also at an edge whose feed of events is dead, and after a peer's
+# restart. A silent peer delays it only briefly.
+# Labels: slow cost=15
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 printf '%s\n' name,region,cores,memory_gb pi-01,SIN,4,8 >"$tmp/machines.csv"
 cluster_init p --region SIN
 # The edge looks for the feed at 127.0.0.1.
-start_member p --machines "$tmp/machines.csv" --advertise 127.0.0.1 --pub "127.0.0.2:${node_pub[p]}"
+start_peer() { start_member p --machines "$tmp/machines.csv" --advertise 127.0.0.1 --pub "127.0.0.2:${node_pub[p]}"; }
+start_peer
 cluster_join e --roles edge
 start_member e
 use_edges launch,read,destroy,watch e
 sees_machine() { run flyrpc machines --json && jq -e '.[0].state == "free"' "$out" >/dev/null; }
 wait_for 30 "the machine" sees_machine
 
-# newest_is TYPE
+launches() { run flyrpc launch --region SIN --memory 1 --cores 1 --json "$@" && [ "$code" = 0 ]; }
+# newest_is TYPE - the filter spares the question about SSH keys
 newest_is() {
-    expect_exit 0 flyrpc history --json
+    expect_exit 0 flyrpc history --type vm_started --type vm_destroyed --json "${@:2}"
     expect_json ".[0].type == \"$1\" and .[0].vm == \"$vm\""
+}
+is_told_at_once() {
+    vm=$(json_get .id)
+    newest_is vm_started
+    expect_exit 0 flyrpc destroy "$vm" "$@"
+    newest_is vm_destroyed
 }
 
 step "each change is in the next history, while other readers keep asking"
-while [ ! -e "$tmp/enough" ]; do flyrpc history >/dev/null || exit; done &
+while [ ! -e "$tmp/enough" ]; do flyrpc history --type vm_started >/dev/null || exit; done &
 reader=$!
 for _ in 1 2 3 4 5; do
-    expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --json
-    vm=$(json_get .id)
-    newest_is vm_started
-    expect_exit 0 flyrpc destroy "$vm"
-    newest_is vm_destroyed
+    launches || fail "no launch"
+    is_told_at_once
 done
 touch "$tmp/enough"
 wait "$reader" || fail "another reader was refused"
 
-step "the edge tells what it has while the peer is silent, and stops with readers waiting"
+step "also if a restarted peer has acknowledged it by itself"
+for _ in 1 2 3; do
+    stop_node p
+    start_peer
+    wait_for 30 "the edge to hear of the peer" members_are alive p
+    wait_for 30 "a launch" launches --addr "127.0.0.1:${node_port[p]}"
+    is_told_at_once --addr "127.0.0.1:${node_port[p]}"
+done
+
+step "a silent peer leaves the edge time to answer, also a caller with a limit below the longest wait"
 kill -STOP "${node_pid[p]}"
-newest_is vm_destroyed
-for _ in 1 2 3; do flyrpc history --timeout 2s &>/dev/null & done
+newest_is vm_destroyed --timeout 1400ms
+kill -CONT "${node_pid[p]}"
+wait_for 30 "a launch" launches
+is_told_at_once
+
+step "an edge that stops answers the readers that wait"
+kill -STOP "${node_pid[p]}"
+flyrpc history --type vm_destroyed --json >"$tmp/told" &
+reader=$!
+# A later call that has come and gone shows that the first one has arrived.
+newest_is vm_destroyed --timeout 1s
 stop_node e
+wait "$reader" || fail "the reader got no answer"
+expect_equal "$(jq -r '.[0].vm' "$tmp/told")" "$vm" "the newest change"
 kill -CONT "${node_pid[p]}"
 stop_node p

@@ -13,7 +13,7 @@ own_etcd
 
 boards_up 5 ana ben
 small_board_up 6 ana ben
-# With the default roles, each peer holds the keys. The gate reads users' SSH keys from a key holder.
+# With init's default roles, each peer holds the keys. The gate reads users' SSH keys from a key holder.
 cluster_init p1 --roles-for-join peer,edge,dash,admit
 start_member p1
 for name in p2 p3; do
