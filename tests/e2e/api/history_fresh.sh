@@ -15,16 +15,20 @@ use_edges launch,read,destroy,watch e
 sees_machine() { run flyrpc machines --json && jq -e '.[0].state == "free"' "$out" >/dev/null; }
 wait_for 30 "the machine" sees_machine
 
-launches() { run flyrpc launch --region SIN --memory 1 --cores 1 --json "$@" && [ "$code" = 0 ]; }
+launches_at() {
+    run flyrpc launch --region SIN --memory 1 --cores 1 --json --addr "127.0.0.1:${node_port[$1]}"
+    [ "$code" = 0 ]
+}
 # newest_is TYPE - the filter spares the question about SSH keys
 newest_is() {
     expect_exit 0 flyrpc history --type vm_started --type vm_destroyed --json "${@:2}"
     expect_json ".[0].type == \"$1\" and .[0].vm == \"$vm\""
 }
+# is_told_at_once NODE - the launch, and a destroy through that node
 is_told_at_once() {
     vm=$(json_get .id)
     newest_is vm_started
-    expect_exit 0 flyrpc destroy "$vm" "$@"
+    expect_exit 0 flyrpc destroy "$vm" --addr "127.0.0.1:${node_port[$1]}"
     newest_is vm_destroyed
 }
 
@@ -32,8 +36,8 @@ step "each change is in the next history, while other readers keep asking"
 while [ ! -e "$tmp/enough" ]; do flyrpc history --type vm_started >/dev/null || exit; done &
 reader=$!
 for _ in 1 2 3 4 5; do
-    launches || fail "no launch"
-    is_told_at_once
+    launches_at e || fail "no launch"
+    is_told_at_once e
 done
 touch "$tmp/enough"
 wait "$reader" || fail "another reader was refused"
@@ -43,16 +47,16 @@ for _ in 1 2 3; do
     stop_node p
     start_peer
     wait_for 30 "the edge to hear of the peer" members_are alive p
-    wait_for 30 "a launch" launches --addr "127.0.0.1:${node_port[p]}"
-    is_told_at_once --addr "127.0.0.1:${node_port[p]}"
+    wait_for 30 "a launch" launches_at p
+    is_told_at_once p
 done
 
 step "a silent peer leaves the edge time to answer, also a caller with a limit below the longest wait"
 kill -STOP "${node_pid[p]}"
 newest_is vm_destroyed --timeout 1400ms
 kill -CONT "${node_pid[p]}"
-wait_for 30 "a launch" launches
-is_told_at_once
+wait_for 30 "a launch" launches_at e
+is_told_at_once e
 
 step "an edge that stops answers the readers that wait"
 kill -STOP "${node_pid[p]}"
