@@ -33,7 +33,7 @@ static bool search(struct command *command, Fly__V1__HistoryRequest request, str
                 return true;
             }
         }
-        if (request.before[0] == '\0') { /* the first page may have waited for a silent peer */
+        if (until_ms == 0) { /* the first page may have waited for a silent peer */
             until_ms = fly_clock_boot_ms() + SEARCH_MS;
         }
         request.before = page->next;
