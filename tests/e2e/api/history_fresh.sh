@@ -43,10 +43,13 @@ touch "$tmp/enough"
 wait "$reader" || fail "another reader was refused"
 
 step "also if a restarted peer has acknowledged it by itself"
-for _ in 1 2 3; do
+# The edge learns that the peer is alive a moment before it learns that the peer serves.
+is_heard_as() { [[ $(grep ' member node=p ' "$tmp/e/log" | tail -n 1) == *" state=$1 "* ]]; }
+for _ in {1..8}; do
     stop_node p
+    wait_for 30 "the edge to see the peer leave" is_heard_as left
     start_peer
-    wait_for 30 "the edge to hear of the peer" members_are alive p
+    wait_for 30 "the edge to hear of the peer" is_heard_as alive
     wait_for 30 "a launch" launches_at p
     is_told_at_once p
 done
@@ -62,7 +65,7 @@ step "an edge that stops answers the readers that wait"
 kill -STOP "${node_pid[p]}"
 flyrpc history --type vm_destroyed --json >"$tmp/told" &
 reader=$!
-# A later call that has come and gone shows that the first one has arrived.
+# This call waits half a second, which gives the reader's call time to arrive.
 newest_is vm_destroyed --timeout 1s
 stop_node e
 wait "$reader" || fail "the reader got no answer"
